@@ -10,8 +10,8 @@ import {
   nodeHostMeter,
   nodeTimers,
 } from '../../src/runtime/io/index.ts';
-import { HistoryFile, historyName } from '../../src/runtime/slo/history-file.ts';
 import { CallMeter, type CallTimer, kinds, unmeasured } from '../../src/runtime/slo/index.ts';
+import { historyName, ObjectivesFile } from '../../src/runtime/slo/objectives-file.ts';
 import { shardAt, Tally } from '../../src/runtime/slo/tally.ts';
 import { Windows } from '../../src/runtime/slo/windows.ts';
 import { median } from '../harness/index.ts';
@@ -54,7 +54,7 @@ async function writeHistory(folder: string): Promise<void> {
   const [windows, toMs] = [new Windows(), clock.monotonicMs()];
   windows.add({ fromMs: toMs - 30 * 86_400_000, toMs, tally });
   const deps = { path: join(folder, historyName), files: nodeHostMeter().files, clock };
-  await new HistoryFile({ ...deps, breathe: nextTick }).replace(windows);
+  await new ObjectivesFile({ ...deps, breathe: nextTick }).replace(windows);
 }
 
 async function measurePage(name: string, page: () => Promise<string>): Promise<string> {

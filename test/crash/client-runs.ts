@@ -9,19 +9,19 @@ import * as assert from 'uvu/assert';
 import { open, type ThemisOptions } from '../../src/index.ts';
 import type { RandomStream } from '../../src/runtime/io/index.ts';
 import {
+  ClientRecorder,
   checkLinearizability,
-  HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
 } from '../../src/tools/checker/index.ts';
 import type {
-  History,
+  ClientHistory,
   RecordedOperation,
-} from '../../src/tools/checker/linearizability/history.ts';
+} from '../../src/tools/checker/linearizability/client-history.ts';
 import type { ClientJob } from '../fixtures/client-child.ts';
 import { historyFromLines, keyValueCodec } from '../tools/checker/linearizability/history-file.ts';
 
-export type KeyValueHistory = History<KeyValueInput, KeyValueOutput>;
+export type KeyValueHistory = ClientHistory<KeyValueInput, KeyValueOutput>;
 export type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 
 export const clientKeys = ['a', 'b', 'c', 'd'];
@@ -84,7 +84,7 @@ function pause(child: ChildProcess, ms: number): void {
 
 /** Reads the store in this process after the last kill. */
 export async function readAll(folder: string, options: ThemisOptions): Promise<KeyValueHistory> {
-  const recorder = new HistoryRecorder<KeyValueInput, KeyValueOutput>(() =>
+  const recorder = new ClientRecorder<KeyValueInput, KeyValueOutput>(() =>
     Number(process.hrtime.bigint()),
   );
   const db = await open(folder, options);

@@ -7,7 +7,7 @@ import { Dispatcher } from '../../src/modules/queue/dispatcher.ts';
 import { queueCalls } from '../../src/modules/queue/job-calls.ts';
 import { JobStore } from '../../src/modules/queue/job-store.ts';
 import type { JobState, QueuePolicy } from '../../src/modules/queue/job-table.ts';
-import { RunMeter } from '../../src/modules/queue/metrics.ts';
+import { ExecutionMeter } from '../../src/modules/queue/metrics.ts';
 import { compareSlots, type JobSlot } from '../../src/modules/queue/slots.ts';
 import type { FailedJob, QueueJob } from '../../src/modules/queue/types.ts';
 import { ThemisError, Waiters } from '../../src/runtime/base/index.ts';
@@ -47,7 +47,11 @@ export class QueueWorld {
     const policy = { attemptsMax: 3, retryMs: 10, claimMs: 6_000, timeoutMs: Infinity, ...given };
     const faults = noFaults();
     const { clock, timers } = this;
-    const own = { store: this.#open(faults), meter: new RunMeter(), quarantine: { owner: null } };
+    const own = {
+      store: this.#open(faults),
+      meter: new ExecutionMeter(),
+      quarantine: { owner: null },
+    };
     const dispatcher = new Dispatcher({ ...own, clock, timers, policy });
     const work = (run: (job: QueueJob<unknown>) => unknown, options: object = {}) => {
       const handle = (job: QueueJob<unknown>) => (faults.isDead ? never : run(job));

@@ -21,7 +21,7 @@ export const archiveBugs: readonly SimulatedBug[] = [
   ),
   bug(
     'a leader overwrites the record of the chain that another has begun',
-    'histories',
+    'store-checksums',
     'isStart && this.#term > 0',
     'false',
   ),

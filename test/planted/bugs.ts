@@ -261,10 +261,10 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'history is dropped while a snapshot reads it',
-    file: 'src/storage/state/apply/applier-history.ts',
+    file: 'src/storage/state/apply/old-versions.ts',
     find: `const isKept = someVersionIn(live, version, until);`,
     replace: `const isKept = until < 0;`,
-    test: 'test/storage/state/apply/applier-history.test.ts',
+    test: 'test/storage/state/apply/old-versions.test.ts',
     expects: 'history is kept only for the versions that snapshots read',
   },
   {

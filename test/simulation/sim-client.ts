@@ -7,7 +7,7 @@
 import { entryKinds } from '../../src/protocols/consensus/index.ts';
 import type { RandomStream } from '../../src/runtime/io/index.ts';
 import type {
-  HistoryRecorder,
+  ClientRecorder,
   KeyValueInput,
   KeyValueOutput,
 } from '../../src/tools/checker/index.ts';
@@ -19,7 +19,7 @@ import type { SimNode } from './sim-node.ts';
 export interface ClientAround {
   readonly scheduler: Scheduler;
   readonly random: RandomStream;
-  readonly recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
+  readonly recorder: ClientRecorder<KeyValueInput, KeyValueOutput>;
   readonly thinkMs: number;
   readonly keys: number;
   readonly groups: number;

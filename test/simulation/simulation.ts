@@ -8,7 +8,7 @@
 import type { RandomStream } from '../../src/runtime/io/index.ts';
 import { type Kernel, type LoadedKernel, loadKernel } from '../../src/runtime/kernel/index.ts';
 import {
-  HistoryRecorder,
+  ClientRecorder,
   type KeyValueInput,
   type KeyValueOutput,
 } from '../../src/tools/checker/index.ts';
@@ -41,7 +41,7 @@ export class Simulation {
   readonly #faults: Faults;
   readonly #oracles: Oracles;
   readonly #cluster: Cluster;
-  readonly #recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
+  readonly #recorder: ClientRecorder<KeyValueInput, KeyValueOutput>;
   readonly #clients: SimClient[];
   #isSafetyPhase = true;
   #answered = 0;
@@ -59,7 +59,7 @@ export class Simulation {
     this.#cluster = new Cluster(around);
     this.#faults = new Faults(this.#cluster, scheduler, swarm, plan);
     new Operator(this.#cluster, scheduler, swarm).begin();
-    this.#recorder = new HistoryRecorder(() => Math.round(scheduler.nowMs * 1e6));
+    this.#recorder = new ClientRecorder(() => Math.round(scheduler.nowMs * 1e6));
     this.#clients = Array.from({ length: swarm.clients }, (_, i) =>
       this.#newClient(random.stream(`client ${i}`)),
     );

@@ -46,6 +46,7 @@ import {
   clearedRange,
   coded,
   defaultTtl,
+  type ExecutionWrites,
   emitClear,
   expectedVersion,
   isHooked,
@@ -57,7 +58,6 @@ import {
   ownStoredValue,
   parentOf,
   quotedKey,
-  type RunWrites,
   StoredOperations,
   storedRange,
   versionConflict,
@@ -76,7 +76,7 @@ const clearedAtOnce = 1000;
  * Invariants: `finish` succeeds only when no write is pending and none has failed; no write
  * is accepted afterwards; `fences` only grows, and its first `#fencesRead` have been read.
  */
-export class CallbackWrites implements RunWrites {
+export class CallbackWrites implements ExecutionWrites {
   #order: CallOrder | null = null;
   /** Leases that the commit needs. */
   fences = noFences;

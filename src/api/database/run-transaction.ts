@@ -43,7 +43,12 @@ import {
 } from '../level/index.ts';
 import { CallbackWrites } from './callback-writes.ts';
 import type { TransactionOptions } from './entry-methods.ts';
-import { type CallbackRun, soleUpdate, Transaction, type TransactionLevel } from './transaction.ts';
+import {
+  type CallbackExecution,
+  soleUpdate,
+  Transaction,
+  type TransactionLevel,
+} from './transaction.ts';
 import { checkedTerms, type TransactionTerms } from './transaction-terms.ts';
 import { type SoleUpdate, UpdateGroups, updatedKey } from './update-groups.ts';
 
@@ -101,7 +106,7 @@ function runAlone<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
 }
 
 /** One run of the callback. */
-class OneRun<K, V, T> implements CallbackRun {
+class OneExecution<K, V, T> implements CallbackExecution {
   readonly scope: CallbackScope;
   readonly writes: CallbackWrites;
   readonly isolation: Isolation;
@@ -167,9 +172,9 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
   #runs = 0;
   /** Runs that a write in their own context has made conflict. */
   #spoiledRuns = 0;
-  #latest: OneRun<K, V, T> | null = null;
+  #latest: OneExecution<K, V, T> | null = null;
   /** The run of the lean attempt. Its callback may end after later runs have begun. */
-  #lean: OneRun<K, V, T> | null = null;
+  #lean: OneExecution<K, V, T> | null = null;
   #sending = noSignal;
 
   constructor(call: TransactionCall<K, V, T>) {
@@ -255,12 +260,12 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
   }
 
   /** Throws THEMIS_TRANSACTION_NESTED. */
-  #begin(attempt: Attempt): OneRun<K, V, T> {
+  #begin(attempt: Attempt): OneExecution<K, V, T> {
     this.#latest?.end();
     if (this.#latest !== null && hasSpoiledItself(this.#latest.scope)) this.#spoiledRuns++;
     if (this.#spoiledRuns === spoiledRunsMax) throw spoiledItself();
     this.#runs++;
-    this.#latest = new OneRun(this.#call, attempt, this.#terms.isolation, this.#outer);
+    this.#latest = new OneExecution(this.#call, attempt, this.#terms.isolation, this.#outer);
     return this.#latest;
   }
 

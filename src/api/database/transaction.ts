@@ -93,7 +93,7 @@ export type TransactionBatch<K, V> = readonly (TransactionWriteOptions<K, V> &
   ))[];
 
 /** One run of a callback. */
-export interface CallbackRun {
+export interface CallbackExecution {
   readonly scope: CallbackScope;
   readonly writes: CallbackWrites;
   readonly isolation: Isolation;
@@ -109,10 +109,10 @@ interface NearOptions extends SignalOptions {
 
 export class Transaction<K = string, V = string> {
   readonly #level: TransactionLevel<K, V>;
-  readonly #run: CallbackRun;
+  readonly #run: CallbackExecution;
   readonly #attempt: Attempt;
 
-  constructor(level: TransactionLevel<K, V>, run: CallbackRun) {
+  constructor(level: TransactionLevel<K, V>, run: CallbackExecution) {
     this.#level = level;
     this.#run = run;
     this.#attempt = run.scope.attempt;

@@ -94,7 +94,7 @@ export function withoutScope<T>(work: () => T): T {
 }
 
 /** The writes of a run, as the calls beside `tx` use them. */
-export interface RunWrites {
+export interface ExecutionWrites {
   /** Fails the transaction, also if the callback catches the error. */
   refuse(error: unknown): void;
   /** Makes the commit wait. */
@@ -117,7 +117,7 @@ interface ClosableIterator {
 export class CallbackScope {
   readonly transactions: Transactions;
   readonly attempt: Attempt;
-  readonly writes: RunWrites;
+  readonly writes: ExecutionWrites;
   readonly outer: CallbackScope | null;
   /** The last error that a method of `tx` gave to the callback. */
   failure: unknown = null;
@@ -139,7 +139,7 @@ export class CallbackScope {
   constructor(
     transactions: Transactions,
     attempt: Attempt,
-    writes: RunWrites,
+    writes: ExecutionWrites,
     outer: CallbackScope | null,
   ) {
     this.transactions = transactions;

@@ -33,9 +33,9 @@ import { checkAddon } from '../../runtime/kernel/index.ts';
 import { Archiver } from '../../store/backup/index.ts';
 import { ArchiveNote, auditFileName, requireNotedArchive } from '../../store/core/index.ts';
 import { announcedNode } from './announce-node.ts';
-import { GrpcLinks } from './grpc-links.ts';
 import { nodeAdmin } from './node-admin.ts';
 import { powerPolicyOf } from './power-policy.ts';
+import { SocketLinks } from './socket-links.ts';
 
 /** `folder`: the base of relative paths in the option `announce`. */
 export async function startWithSockets(
@@ -67,7 +67,7 @@ export async function startWithSockets(
   const archiver = await Archiver.of(directory, engine ?? {}, { ...nodeRuntime(), clock, timers });
   const events = new EventLog(clock);
   if (options.onEvent !== undefined) events.subscribe(inCallerContext(options.onEvent));
-  const links = await GrpcLinks.open({
+  const links = await SocketLinks.open({
     auditPath,
     bounds: connectionBounds(),
     busyMs: loopBusyMs,

@@ -21,12 +21,12 @@ import {
 } from './job-step.ts';
 import { isValueUnreadable, type JobPayload, type JobStore, parseState } from './job-store.ts';
 import { isSuspect, type JobState } from './job-table.ts';
-import { RunningJob, type RunSetting } from './running-job.ts';
+import { type ExecutionSetting, RunningJob } from './running-job.ts';
 import type { SlotScan } from './slot-window.ts';
 import { alertSerial, idIn, type JobSlot, serialIn } from './slots.ts';
 import { QueueWorker, type WorkerSetting } from './worker.ts';
 
-export interface DispatcherSetting extends Omit<RunSetting, 'wake'> {
+export interface DispatcherSetting extends Omit<ExecutionSetting, 'wake'> {
   readonly store: JobStore;
   /** Shared within a process: the dispatcher that claims or runs a suspect. */
   readonly quarantine: { owner: Dispatcher | null };
@@ -42,7 +42,7 @@ const outagePauseMs = 500;
 
 /** Invariants: one step runs at a time; an id has one run here at most. */
 export class Dispatcher {
-  readonly #setting: DispatcherSetting & RunSetting;
+  readonly #setting: DispatcherSetting & ExecutionSetting;
   readonly #workers = new Set<QueueWorker>();
   /** By id, from the claim until the outcome is stored. */
   readonly #runs = new Map<string, RunningJob>();

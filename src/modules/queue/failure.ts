@@ -2,12 +2,12 @@
 import { inspect, types } from 'node:util';
 import type { FailedJob } from './types.ts';
 
-export type RunFailure = Pick<FailedJob<unknown>, 'error' | 'stack' | 'causes'>;
+export type ExecutionFailure = Pick<FailedJob<unknown>, 'error' | 'stack' | 'causes'>;
 
 const errorCharactersMax = 2_000;
 const causesMax = 8;
 
-export function describeFailure(thrown: unknown): RunFailure {
+export function describeFailure(thrown: unknown): ExecutionFailure {
   try {
     const error = bounded(isError(thrown) ? String(thrown) : valueText(thrown));
     if (!isError(thrown)) return { error };

@@ -1,7 +1,7 @@
 /** The jobs that one transaction of a worker reads and changes. It bounds the bytes of the commit. */
 import { MiB } from '../../runtime/base/index.ts';
 import { cborEncoding } from '../common/index.ts';
-import type { RunFailure } from './failure.ts';
+import type { ExecutionFailure } from './failure.ts';
 import {
   failedIds,
   isValueUnreadable,
@@ -96,7 +96,7 @@ export class JobLedger {
     if (state?.error !== undefined) this.#bytes += Buffer.byteLength(state.error);
   }
 
-  async #list({ id, nowMs }: JobEvent, old: JobState, failure: RunFailure): Promise<void> {
+  async #list({ id, nowMs }: JobEvent, old: JobState, failure: ExecutionFailure): Promise<void> {
     const failed = this.#tx.in(this.#store.failed);
     const { token, attempts, priority, dueMs, startedMs } = old;
     const scheduleId = scheduleIdOf(id, old);

@@ -3,11 +3,11 @@ import { must } from '../../runtime/base/index.ts';
 import { JobLedger } from './job-ledger.ts';
 import { type JobStore, type JobTransaction, jobSlots } from './job-store.ts';
 import {
+  type ExecutionOutcome,
   isSuspect,
   type JobState,
   jobPhase,
   type QueuePolicy,
-  type RunOutcome,
   scheduleIdOf,
 } from './job-table.ts';
 import { compareSlots, idIn, type JobSlot, originalSlot } from './slots.ts';
@@ -28,7 +28,7 @@ export interface WorkerStep {
   readonly claim: string;
   readonly nowMs: number;
   readonly renewed: readonly ClaimedJob[];
-  readonly ended: readonly { readonly job: ClaimedJob; readonly outcome: RunOutcome }[];
+  readonly ended: readonly { readonly job: ClaimedJob; readonly outcome: ExecutionOutcome }[];
   /** Slots of delays and claims whose time has come. */
   readonly due: readonly JobSlot[];
   /** The first slots `ready`. Other processes may take some of them. */

@@ -13,7 +13,7 @@
  * nothing when it is repeated.
  */
 import { messageOf } from '../../runtime/base/index.ts';
-import type { RunFailure } from './failure.ts';
+import type { ExecutionFailure } from './failure.ts';
 import { firstDueMs, nextDueMs, type Schedule } from './schedule.ts';
 import { alertSerial, compareSlots, type JobSlot, timeIn } from './slots.ts';
 
@@ -51,9 +51,9 @@ export interface JobState {
   readonly isUnplanned?: true | undefined;
 }
 
-export type RunOutcome =
+export type ExecutionOutcome =
   | { readonly kind: 'succeeded' }
-  | { readonly kind: 'failed'; readonly failure: RunFailure; readonly isFinal: boolean }
+  | { readonly kind: 'failed'; readonly failure: ExecutionFailure; readonly isFinal: boolean }
   /** The worker has stopped. The job returns to its slot, at no attempt. */
   | { readonly kind: 'released'; readonly slot: JobSlot };
 
@@ -66,7 +66,7 @@ interface JobEventFields {
   claim: { readonly claim: string; readonly serial: number; readonly policy: QueuePolicy };
   postpone: { readonly untilMs: number };
   renew: { readonly run: JobState; readonly serial: number; readonly policy: QueuePolicy };
-  end: { readonly run: JobState; readonly outcome: RunOutcome; readonly policy: QueuePolicy };
+  end: { readonly run: JobState; readonly outcome: ExecutionOutcome; readonly policy: QueuePolicy };
   expire: { readonly slot: JobSlot; readonly policy: QueuePolicy };
 }
 
@@ -86,7 +86,11 @@ export type JobChange =
   /** A schedule and a single job would share the id. */
   | { readonly kind: 'refuse' }
   /** `failure` lists the old job as failed. */
-  | { readonly kind: 'write'; readonly state: JobState | undefined; readonly failure?: RunFailure };
+  | {
+      readonly kind: 'write';
+      readonly state: JobState | undefined;
+      readonly failure?: ExecutionFailure;
+    };
 
 type JobRow<State> = {
   readonly [Type in JobEventType]: (old: State, event: JobEventOf<Type>) => JobChange;
@@ -328,7 +332,7 @@ function countedAttempts({ attempts, excused = 0 }: JobState): number {
   return attempts - excused;
 }
 
-function fail(old: JobState, moment: JobMoment, failure: RunFailure): JobChange {
+function fail(old: JobState, moment: JobMoment, failure: ExecutionFailure): JobChange {
   return { kind: 'write', state: successor(old, moment).state, failure };
 }
 
@@ -336,7 +340,7 @@ function fail(old: JobState, moment: JobMoment, failure: RunFailure): JobChange 
 function successor(
   { token, priority, schedule, dueMs: lastMs }: JobState,
   { id, nowMs }: JobMoment,
-): { readonly state: JobState | undefined; readonly failure?: RunFailure } {
+): { readonly state: JobState | undefined; readonly failure?: ExecutionFailure } {
   if (schedule === undefined) return { state: undefined };
   const job = { token, priority, schedule, attempts: 0 };
   try {

@@ -4,17 +4,17 @@ import { jobStatuses } from './inspect.ts';
 import type { QueueStats } from './types.ts';
 
 const runLabels = ['succeeded', 'failed', 'timed_out', 'released'] as const;
-export type RunLabel = (typeof runLabels)[number];
+export type ExecutionLabel = (typeof runLabels)[number];
 
 /** Seconds. */
 const bounds = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 120, 600, 3_600];
 
-export class RunMeter {
+export class ExecutionMeter {
   readonly series = runLabels.map((outcome) => {
     return { outcome, seconds: 0, counts: new Array<number>(bounds.length + 1).fill(0) };
   });
 
-  count(outcome: RunLabel, ms: number): void {
+  count(outcome: ExecutionLabel, ms: number): void {
     const seconds = ms / 1_000;
     const bucket = bounds.findLastIndex((bound) => bound < seconds) + 1;
     for (const one of this.series) {
@@ -28,7 +28,7 @@ export class RunMeter {
 export interface MeasuredQueue {
   readonly queue: string;
   readonly stats: QueueStats;
-  readonly meter: RunMeter;
+  readonly meter: ExecutionMeter;
 }
 
 export function queueFamilies(all: readonly MeasuredQueue[]): MetricFamily[] {

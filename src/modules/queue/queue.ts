@@ -29,7 +29,7 @@ import {
 } from './job-calls.ts';
 import { JobStore } from './job-store.ts';
 import type { QueuePolicy } from './job-table.ts';
-import { type MeasuredQueue, queueFamilies, RunMeter } from './metrics.ts';
+import { ExecutionMeter, type MeasuredQueue, queueFamilies } from './metrics.ts';
 import type {
   FailedJob,
   JobInfo,
@@ -69,7 +69,7 @@ export interface Queue<Data>
 
 /** The workers of one queue on one handle. */
 interface QueueCrew {
-  readonly meter: RunMeter;
+  readonly meter: ExecutionMeter;
   /** By their policy as JSON. */
   readonly dispatchers: Map<string, Dispatcher>;
 }
@@ -155,7 +155,7 @@ export async function queueMetrics<K, V>(db: Themis<K, V>): Promise<string> {
   const measured: MeasuredQueue[] = [];
   for (const queue of new Set([...(await listQueues(db)), ...(own?.keys() ?? [])])) {
     const stats = await openQueue(db, queue).stats();
-    measured.push({ queue, stats, meter: own?.get(queue)?.meter ?? new RunMeter() });
+    measured.push({ queue, stats, meter: own?.get(queue)?.meter ?? new ExecutionMeter() });
   }
   return familiesText(queueFamilies(measured));
 }
@@ -163,7 +163,7 @@ export async function queueMetrics<K, V>(db: Themis<K, V>): Promise<string> {
 function crewFor(db: AnyDatabase, name: string): QueueCrew {
   const byName = crews.getOrInsertComputed(db, () => new Map());
   return byName.getOrInsertComputed(name, () => ({
-    meter: new RunMeter(),
+    meter: new ExecutionMeter(),
     dispatchers: new Map(),
   }));
 }

@@ -3,8 +3,8 @@ import { type CallerContext, ThemisError } from '../../runtime/base/index.ts';
 import type { TimerHandle, Timing } from '../../runtime/io/index.ts';
 import { describeFailure } from './failure.ts';
 import type { ClaimedJob } from './job-step.ts';
-import type { QueuePolicy, RunOutcome } from './job-table.ts';
-import type { RunLabel, RunMeter } from './metrics.ts';
+import type { ExecutionOutcome, QueuePolicy } from './job-table.ts';
+import type { ExecutionLabel, ExecutionMeter } from './metrics.ts';
 import type { QueueJob } from './types.ts';
 
 export type JobHandler = (job: QueueJob<never>) => unknown;
@@ -14,9 +14,9 @@ interface JobWorker {
   readonly context: CallerContext;
 }
 
-export interface RunSetting extends Timing {
+export interface ExecutionSetting extends Timing {
   readonly policy: QueuePolicy;
-  readonly meter: RunMeter;
+  readonly meter: ExecutionMeter;
   /** Called when a run has its outcome. */
   readonly wake: () => void;
 }
@@ -28,8 +28,8 @@ export class RunningJob {
   readonly claimedMs: number;
   /** Wall time. */
   renewedMs: number;
-  outcome: RunOutcome | null = null;
-  readonly #setting: RunSetting;
+  outcome: ExecutionOutcome | null = null;
+  readonly #setting: ExecutionSetting;
   /** Node.js creates the signal at its first use, which costs more than the rest of a run. */
   readonly #controller = new AbortController();
   /** Null until the start; only the handler gets the signal. */
@@ -38,7 +38,7 @@ export class RunningJob {
   #timeout: ThemisError | null = null;
   #isFinal = false;
 
-  constructor(job: ClaimedJob, setting: RunSetting) {
+  constructor(job: ClaimedJob, setting: ExecutionSetting) {
     this.job = job;
     this.#setting = setting;
     this.claimedMs = setting.clock.monotonicMs();
@@ -107,7 +107,7 @@ export class RunningJob {
     this.abort(this.#timeout);
   }
 
-  #end(outcome: RunOutcome, label: RunLabel): void {
+  #end(outcome: ExecutionOutcome, label: ExecutionLabel): void {
     if (this.outcome !== null) return;
     const { clock, meter, wake } = this.#setting;
     this.outcome = outcome;

@@ -4,7 +4,7 @@
  *   bare/        `themis/1`, the transport between Themis processes; all others use grpc-js
  *   RpcServer    runs methods; shardingService() and others make them of handlers
  *   RpcClient    makes channels, each to one peer: calls, and sessions that carry frames
- *   GrpcNetwork  packets between nodes
+ *   PeerNetwork  packets between nodes
  *
  * Invariants:
  * - Errors cross the network with their code. A call ends exactly once, by its deadline at the
@@ -32,7 +32,7 @@ export type {
   WriteOperation as RequestedWrite,
 } from './generated/themis/v1/common.ts';
 export { rolesFor } from './method-rights.ts';
-export { GrpcNetwork } from './network/grpc-network.ts';
+export { PeerNetwork } from './network/peer-network.ts';
 export { auditing, sessionGuard } from './server/audit.ts';
 export { callMetrics } from './server/call-metrics.ts';
 export type { Interceptor } from './server/call-runner.ts';

@@ -37,7 +37,7 @@ export interface LeanStore {
 }
 
 /** A run of a callback that began on a lean attempt. */
-export interface UpgradedRun<T> {
+export interface UpgradedExecution<T> {
   readonly attempt: RunningAttempt;
   /** Settles as the callback does. */
   readonly outcome: Promise<T>;
@@ -50,7 +50,11 @@ export interface LeanRunner {
   /** Returns a new general attempt. */
   begin(work: TransactionWork<unknown>, budget: TransactionBudget): RunningAttempt;
   /** Runs the loop of attempts, with `run` as the first. */
-  resume<T>(work: TransactionWork<T>, budget: TransactionBudget, run: UpgradedRun<T>): Promise<T>;
+  resume<T>(
+    work: TransactionWork<T>,
+    budget: TransactionBudget,
+    run: UpgradedExecution<T>,
+  ): Promise<T>;
   /** Returns the permit of a transaction that has stayed lean. */
   leave(): void;
   /** Delivers the result of a commit: see result-groups.ts. */

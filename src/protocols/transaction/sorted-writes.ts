@@ -17,16 +17,16 @@ export interface OwnEntry {
   readonly value: Uint8Array | null;
 }
 
-type SortedRun = readonly OwnEntry[];
+type SortedWriteRun = readonly OwnEntry[];
 
 export class SortedWrites {
   /** Oldest first. */
-  readonly #runs: SortedRun[] = [];
+  readonly #runs: SortedWriteRun[] = [];
 
   /** Adds writes with distinct keys; each replaces any earlier write of its key. */
   add(entries: OwnEntry[]): void {
     if (entries.length === 0) return;
-    let run: SortedRun = entries.sort((a, b) => (a.name < b.name ? -1 : 1));
+    let run: SortedWriteRun = entries.sort((a, b) => (a.name < b.name ? -1 : 1));
     for (let older = this.#runs.at(-1); older !== undefined; older = this.#runs.at(-1)) {
       if (older.length > 2 * run.length) break;
       this.#runs.pop();
@@ -44,8 +44,8 @@ export class SortedWrites {
 }
 
 /** The indexes from `low` up to `end` (exclusive) are in the range; `at` is the next to read. */
-interface RunPosition {
-  readonly run: SortedRun;
+interface SortedRunPosition {
+  readonly run: SortedWriteRun;
   readonly low: number;
   readonly end: number;
   at: number;
@@ -57,9 +57,9 @@ export class OwnCursor {
   current: OwnEntry | undefined;
   readonly #range: KeyRange;
   readonly #step: 1 | -1;
-  readonly #positions: readonly RunPosition[];
+  readonly #positions: readonly SortedRunPosition[];
 
-  constructor(runs: readonly SortedRun[], range: KeyRange) {
+  constructor(runs: readonly SortedWriteRun[], range: KeyRange) {
     const { reverse } = range;
     this.#range = range;
     this.#step = reverse === true ? -1 : 1;
@@ -105,11 +105,11 @@ export class OwnCursor {
 }
 
 /** The first index at which `isPast` holds; the run's length if there is none. */
-function firstIndex(run: SortedRun, isPast: (name: string) => boolean): number {
+function firstIndex(run: SortedWriteRun, isPast: (name: string) => boolean): number {
   return lowerBound(0, run.length, (at) => !isPast((run[at] as OwnEntry).name));
 }
 
-function merged(older: SortedRun, newer: SortedRun): SortedRun {
+function merged(older: SortedWriteRun, newer: SortedWriteRun): SortedWriteRun {
   const all: OwnEntry[] = [];
   let at = 0;
   for (const entry of newer) {

@@ -16,7 +16,7 @@ import { limits } from '../../runtime/config/index.ts';
 import type { Timers } from '../../runtime/io/index.ts';
 import type { Attempts, RunningAttempt } from './attempts.ts';
 import { type CommitProtocol, commitProtocols, defaultProtocol } from './commit-protocol.ts';
-import { type LeanStore, LeanTransactions, type UpgradedRun } from './lean-transactions.ts';
+import { type LeanStore, LeanTransactions, type UpgradedExecution } from './lean-transactions.ts';
 import type { ResultGroups, ResultReceiver } from './result-groups.ts';
 import { noTurn, Retry, RetryTurns, type Turn } from './retry-turns.ts';
 import { RunningCallbacks } from './running-callbacks.ts';
@@ -86,7 +86,7 @@ export class TransactionRunner implements Transactions {
     work: TransactionWork<T>,
     budget: TransactionBudget,
     permitted: Promise<void> | null,
-    first: UpgradedRun<T> | null,
+    first: UpgradedExecution<T> | null,
   ): Promise<T> {
     if (permitted !== null) await permitted;
     const protocol = protocolOf(work);
@@ -162,7 +162,7 @@ export class TransactionRunner implements Transactions {
     attempt: RunningAttempt,
     work: TransactionWork<T>,
     { timeoutMs }: TransactionBudget,
-    upgraded: UpgradedRun<T> | null,
+    upgraded: UpgradedExecution<T> | null,
   ): Promise<T> {
     if (this.#closed !== null) throw this.#closed;
     const run = () => upgraded?.outcome ?? work.run(attempt);

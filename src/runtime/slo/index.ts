@@ -29,7 +29,6 @@ export type {
 export { DiskGauge } from './disk-gauge.ts';
 export { diskFamilies, monitorFamilies } from './families.ts';
 export { checkedGivenUp, GivenUpCalls } from './given-up-calls.ts';
-export { historyName } from './history-file.ts';
 export {
   type MonitoredStore,
   type ProbedStates,
@@ -37,6 +36,7 @@ export {
   SloMonitor,
   type Standstill,
 } from './monitor.ts';
+export { historyName } from './objectives-file.ts';
 export type {
   Durability,
   Measurements,

@@ -2,13 +2,13 @@
 import { messageOf, SerialQueue } from '../base/index.ts';
 import { limits } from '../config/index.ts';
 import type { Clock } from '../io/index.ts';
-import type { HistoryFile } from './history-file.ts';
+import type { ObjectivesFile } from './objectives-file.ts';
 import type { SloWarning } from './observation.ts';
 import { Tally } from './tally.ts';
 import { type TallySpan, Windows } from './windows.ts';
 
 export class KeptWindows {
-  readonly #file: HistoryFile | null;
+  readonly #file: ObjectivesFile | null;
   readonly #clock: Clock;
   readonly #queue = new SerialQueue();
   /** Includes the spans of earlier processes once `#loading` has resolved. */
@@ -22,7 +22,7 @@ export class KeptWindows {
   #writeFailure: SloWarning | null = null;
 
   /** `file`: null keeps the windows in memory only. */
-  constructor(file: HistoryFile | null, clock: Clock) {
+  constructor(file: ObjectivesFile | null, clock: Clock) {
     this.#file = file;
     this.#clock = clock;
     this.#offsetMs = clock.wallMs() - clock.monotonicMs();
@@ -68,7 +68,7 @@ export class KeptWindows {
     return [...failures, { code: 'THEMIS_CLOCK_STEPPED', message }];
   }
 
-  async #compact(file: HistoryFile): Promise<void> {
+  async #compact(file: ObjectivesFile): Promise<void> {
     // Write a copy, since rounds continue meanwhile. It includes the unsaved spans.
     const copy = new Windows();
     copy.include(await this.windows());

@@ -14,9 +14,9 @@ import type { HostMeter, TimerHandle, Timing } from '../io/index.ts';
 import type { CallMeter } from './call-meter.ts';
 import { CallSampler, type StoreWaits } from './call-sampler.ts';
 import { DiskGauge } from './disk-gauge.ts';
-import { HistoryFile, historyName } from './history-file.ts';
 import { KeptWindows } from './kept-windows.ts';
 import { LoopWatch } from './loop-watch.ts';
+import { historyName, ObjectivesFile } from './objectives-file.ts';
 import type {
   Durability,
   Measurements,
@@ -105,7 +105,7 @@ export class SloMonitor {
     this.calls.sampler = this.#sampler;
     const breathe = () => this.#breathe();
     const path = `${directory}/${historyName}`;
-    const file = host && new HistoryFile({ path, files: host.files, clock, breathe });
+    const file = host && new ObjectivesFile({ path, files: host.files, clock, breathe });
     this.#history = new KeptWindows(file ?? null, clock);
     this.#countedMs = clock.monotonicMs();
     this.#savedMs = this.#countedMs;

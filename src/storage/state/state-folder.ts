@@ -32,8 +32,8 @@ import { limits } from '../../runtime/config/index.ts';
 import type { Kernel } from '../../runtime/kernel/index.ts';
 import { isDeviceError, type StateDamage, stateDamage } from '../tables/index.ts';
 import type { SnapshotEntry } from '../wal/index.ts';
-import { clearHistory } from './apply/applier-history.ts';
 import { addToLists } from './apply/derived-lists.ts';
+import { clearHistory } from './apply/old-versions.ts';
 import type { KeyValueStore, KeyValueStores } from './kv/key-value-store.ts';
 import { groupKey, metaKey, toStoredKey } from './records/state-key.ts';
 import {

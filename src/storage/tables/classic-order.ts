@@ -27,7 +27,7 @@ import { decodeWrite, encodeWrite } from './leveldb-sequence.ts';
 import type { TableEntry } from './leveldb-table.ts';
 import { manifestName } from './leveldb-unused.ts';
 import type { LevelDbVersion, LiveTable } from './leveldb-version.ts';
-import { RunCursor, sortedRuns } from './run-cursor.ts';
+import { SortedRunCursor, sortedRuns } from './sorted-run-cursor.ts';
 import { type FolderFiles, readStateNote, writeStateNote } from './state-note.ts';
 import { TableBorders } from './table-borders.ts';
 
@@ -140,7 +140,7 @@ function* staleKeys(
   splitKeys: readonly Uint8Array[],
   files: FolderFiles,
 ): Generator<TableEntry> {
-  const runs = sortedRuns(tables).map((run) => new RunCursor(folder, run, files));
+  const runs = sortedRuns(tables).map((run) => new SortedRunCursor(folder, run, files));
   // The last run has most keys, and hides none.
   const upper = runs.slice(0, -1);
   try {
@@ -167,7 +167,7 @@ function* staleKeys(
 }
 
 /** The newest version in each run that has the key. */
-function versionsOf(key: Uint8Array, runs: readonly RunCursor[]): TableEntry[] {
+function versionsOf(key: Uint8Array, runs: readonly SortedRunCursor[]): TableEntry[] {
   const versions: TableEntry[] = [];
   for (const run of runs) {
     const entry = run.seek(key);

@@ -11,7 +11,7 @@ import { unlessRefused } from '../../runtime/io/index.ts';
 import type { TableEntry } from './leveldb-table.ts';
 import { tablesIn } from './leveldb-unused.ts';
 import type { LiveTable } from './leveldb-version.ts';
-import { RunCursor, sortedRuns } from './run-cursor.ts';
+import { SortedRunCursor, sortedRuns } from './sorted-run-cursor.ts';
 import type { FolderFiles } from './state-note.ts';
 
 /** Plain data, sent between threads. */
@@ -42,7 +42,9 @@ export type DeadValueStep =
 export function findDeadValue(query: DeadValueQuery, files: FolderFiles): DeadValueStep {
   const tables = tablesIn(files.fileSystem, query.statePath, files.kernel);
   if (tables === null) return { kind: 'changed' };
-  const runs = sortedRuns(tables.live).map((run) => new RunCursor(query.statePath, run, files));
+  const runs = sortedRuns(tables.live).map(
+    (run) => new SortedRunCursor(query.statePath, run, files),
+  );
   try {
     return unlessRefused(() => search(runs, query), 'ENOENT') ?? { kind: 'changed' };
   } finally {
@@ -54,7 +56,7 @@ export function findDeadValue(query: DeadValueQuery, files: FolderFiles): DeadVa
  * The writes after `sequence` lie in upper runs, and hide values that are rightly there. Within one
  * run any older value is dead: a compaction may have dropped the deletion between two values.
  */
-function search(runs: readonly RunCursor[], query: DeadValueQuery): DeadValueStep {
+function search(runs: readonly SortedRunCursor[], query: DeadValueQuery): DeadValueStep {
   const { from, sequence, bytesMax, findsTombstones } = query;
   const heads = runs.map((run) => run.seek(from));
   for (let bytes = 0; ;) {

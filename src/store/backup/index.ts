@@ -25,12 +25,12 @@ export {
   readBranches,
 } from './archive/branches.ts';
 export { descriptorName } from './archive/descriptor-name.ts';
-export { readsBlank } from './archive/histories.ts';
 export { wholeTimes } from './archive/holes.ts';
 export { keysText, lackingKeys } from './archive/lacking-values.ts';
 export type { ReplayListener } from './archive/moment.ts';
 export { rehearse } from './archive/rehearsal.ts';
 export { parseTime, readContents, timeText } from './archive/spans.ts';
+export { readsBlank } from './archive/store-checksums.ts';
 export type { TimeSpan } from './archive/timeline.ts';
 export {
   type BackupReport,

@@ -7,12 +7,12 @@ import type { WorkloadName } from './workloads/workload-names.ts';
 
 type ClientRecords = Pick<Clients, 'records'>;
 
-interface RunSite {
+interface ChaosSite {
   readonly deps: { readonly note: (line: string) => void };
   sleep(ms: number): Promise<void>;
 }
 
-export interface RunProgress {
+export interface ChaosProgress {
   readonly evidence: () => readonly Evidence[];
   readonly isViolated: () => boolean;
   /** Begins a further round of faults; null if the scenario has none left. */
@@ -41,8 +41,8 @@ export function showViolation(workloads: readonly WorkloadName[], clients: Clien
  * most: on a slow host, clients get little done during a round.
  */
 export async function prolong(
-  site: RunSite,
-  run: RunProgress,
+  site: ChaosSite,
+  run: ChaosProgress,
   extraMs: number,
   nowMs = machineMs,
 ): Promise<void> {

@@ -26,7 +26,7 @@ import {
 } from './workloads/workload.ts';
 import { type WorkloadName, workloadNames } from './workloads/workload-names.ts';
 
-export interface EndedRun {
+export interface EndedChaosRun {
   /** Null when run against the user's own cluster, whose endpoints are the summary. */
   readonly name: string | null;
   readonly summary: string;
@@ -57,7 +57,7 @@ export async function attempt(site: Site, violations: string[], step: () => Prom
 }
 
 /** Throws THEMIS_ABORTED. */
-export async function judgeRun(run: EndedRun): Promise<ChaosResult> {
+export async function judgeRun(run: EndedChaosRun): Promise<ChaosResult> {
   const { site, clients, place, startMs, spans = [] } = run;
   const { seed, seconds, isKept } = run.settings;
   site.deps.note('judging the histories');
@@ -95,7 +95,7 @@ export async function judgeRun(run: EndedRun): Promise<ChaosResult> {
   return { report, timeline: timelineOf(report, calls, events) };
 }
 
-function judgeHistories({ site, clients, place, settings }: EndedRun): Promise<ChaosCheck[]> {
+function judgeHistories({ site, clients, place, settings }: EndedChaosRun): Promise<ChaosCheck[]> {
   const ending: WorkloadEnding = {
     ...place,
     records: (source) => clients.records(source),

@@ -34,6 +34,6 @@ export {
   writtenKeys,
 } from './keys/key-reads.ts';
 export { checkLinearizability } from './linearizability/check.ts';
-export { type HistoryEvent, mergedOperationsOf } from './linearizability/history.ts';
-export { HistoryRecorder } from './linearizability/history-recorder.ts';
+export { type ClientEvent, mergedOperationsOf } from './linearizability/client-history.ts';
+export { ClientRecorder } from './linearizability/client-recorder.ts';
 export type { KeyValueInput, KeyValueOutput } from './linearizability/key-value-model.ts';

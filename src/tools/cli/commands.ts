@@ -8,7 +8,7 @@ import { certCommands } from './cert/commands.ts';
 import { chaosCommands } from './chaos/commands.ts';
 import { clusterCommands } from './cluster/commands.ts';
 import { collectionCommands } from './collection/commands.ts';
-import type { Command } from './common/command.ts';
+import type { CliCommand } from './common/command.ts';
 import { command, dataCommand, storeCommand } from './common/define-command.ts';
 import { textEncodings } from './common/encoding.ts';
 import { demoEngineFlags } from './common/engine-flags.ts';
@@ -263,7 +263,7 @@ const doctor = storeCommand('doctor', async () => (await import('./doctor/run.ts
 });
 
 /** In the order of the help. */
-export const commands: readonly Command[] = [
+export const commands: readonly CliCommand[] = [
   demo,
   get,
   put,

@@ -1,10 +1,10 @@
 /** themis compact: frees the disk space of deleted and replaced values. */
 
-import type { Answer, CommandContext } from './common/command.ts';
+import type { Answer, CliContext } from './common/command.ts';
 import { withStore } from './common/with-store.ts';
 import { bytesText } from './text/units-text.ts';
 
-export function run(context: CommandContext): Promise<Answer> {
+export function run(context: CliContext): Promise<Answer> {
   const { settings, signal } = context;
   const history = settings.isOn('dropHistory') ? 'drop' : undefined;
   return withStore(context, async (store) => {

@@ -2,7 +2,7 @@
  * The pages of `--help`, each at most 80 columns wide: of the program, a noun, a command, and one
  * for the engine's options, which every command that opens a store takes.
  */
-import type { Command, CommandArgument } from './common/command.ts';
+import type { CliArgument, CliCommand } from './common/command.ts';
 import { engineFlags } from './common/engine-flags.ts';
 import { exitCodeMeanings, exitCodes } from './common/exit-codes.ts';
 import {
@@ -20,7 +20,7 @@ const pageWidth = 80;
 const enginePage = 'themis help engine';
 
 /** Purpose, examples and the command's own flags come first. */
-export function commandHelp(command: Command): string {
+export function commandHelp(command: CliCommand): string {
   const { path, summary, about, arguments: words, examples, exits } = command;
   const flags = command.flags.filter((flag) => !engineFlags.includes(flag));
   const engine = command.flags.filter((flag) => engineFlags.includes(flag));
@@ -50,7 +50,7 @@ function engineSentence(taken: readonly Flag[]): string {
 }
 
 /** The verbs of a noun, such as `themis object`. */
-export function groupHelp(noun: string, commands: readonly Command[]): string {
+export function groupHelp(noun: string, commands: readonly CliCommand[]): string {
   const verbs = commands.filter(({ path }) => path[0] === noun);
   const name = `themis ${noun}`;
   return page(`${name} <command>`, [
@@ -70,7 +70,7 @@ export function engineHelp(): string {
   ]);
 }
 
-export function programHelp(commands: readonly Command[]): string {
+export function programHelp(commands: readonly CliCommand[]): string {
   return page('themis <command> [arguments] [flags]', [
     paragraph('A transactional key-value store with durable writes and checksummed reads.'),
     section('First steps', [
@@ -105,15 +105,15 @@ function section(title: string, pairs: readonly Pair[]): string {
   return pairs.length === 0 ? '' : `${title}:\n${renderPairs(pairs, pageWidth, '  ')}`;
 }
 
-function isShown({ isHidden }: Command): boolean {
+function isShown({ isHidden }: CliCommand): boolean {
   return isHidden !== true;
 }
 
-function commandPair({ path, arguments: words, summary }: Command): Pair {
+function commandPair({ path, arguments: words, summary }: CliCommand): Pair {
   return [[...path, ...words.map(argumentText)].join(' '), summary];
 }
 
-function argumentText({ name, isOptional }: CommandArgument): string {
+function argumentText({ name, isOptional }: CliArgument): string {
   return isOptional ? `[${name}]` : `<${name}>`;
 }
 

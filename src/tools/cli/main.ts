@@ -21,7 +21,7 @@ import {
   packageVersion,
 } from '../../runtime/io/index.ts';
 import { commands } from './commands.ts';
-import type { CommandEnvironment } from './common/command.ts';
+import type { CliEnvironment } from './common/command.ts';
 import { exitCodes } from './common/exit-codes.ts';
 import { failureLine } from './failure.ts';
 import { runProgram } from './program.ts';
@@ -53,7 +53,7 @@ async function tuneHeap(): Promise<void> {
   for (const flag of heapFlags(process.execArgv, memoryBytes)) setFlagsFromString(flag);
 }
 
-const environment: CommandEnvironment = {
+const environment: CliEnvironment = {
   clock: nodeClock(),
   timers: nodeTimers(),
   fileSystem,

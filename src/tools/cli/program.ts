@@ -13,7 +13,7 @@
 import { resolve } from 'node:path';
 import { CommanderError, Option, Command as Parser } from 'commander';
 import { usageError } from '../../runtime/base/index.ts';
-import type { Command, CommandEnvironment } from './common/command.ts';
+import type { CliCommand, CliEnvironment } from './common/command.ts';
 import { type ExitCode, exitCodeOf, exitCodes } from './common/exit-codes.ts';
 import { environmentName, type Flag, flagName, flagSyntax } from './common/flag.ts';
 import { configFlag, globalFlags } from './common/global-flags.ts';
@@ -34,8 +34,8 @@ import { checkTopic, usageMessage } from './usage.ts';
 
 export interface ProgramInput {
   readonly words: readonly string[];
-  readonly commands: readonly Command[];
-  readonly environment: CommandEnvironment;
+  readonly commands: readonly CliCommand[];
+  readonly environment: CliEnvironment;
   readonly streams: TerminalStreams;
   readonly signal: AbortSignal;
   readonly version: string;
@@ -43,7 +43,7 @@ export interface ProgramInput {
 
 /** The parsed command line: the command, its arguments, and the flags that were given. */
 interface Invocation {
-  readonly command: Command;
+  readonly command: CliCommand;
   readonly words: readonly string[];
   readonly flags: Readonly<Record<string, unknown>>;
 }
@@ -115,7 +115,7 @@ function settingsOf(input: ProgramInput, { command, flags: given }: Invocation):
   return resolveSettings(flags, known, { flags: given, env, files: [last, ...files] });
 }
 
-function allFlags(commands: readonly Command[]): Flag[] {
+function allFlags(commands: readonly CliCommand[]): Flag[] {
   const own = commands.filter((one) => one.isHidden !== true).flatMap((one) => one.flags);
   return [...globalFlags.filter((flag) => flag !== configFlag), ...own];
 }
@@ -236,7 +236,7 @@ function refuseFlagAsValue(flag: Flag, value: string, words: readonly string[]):
   throw usageError(`${flagName(flag)} needs a value, and is followed by ${value}. ${advice}`);
 }
 
-function callOf(command: Command, parser: Parser, program: Parser): Invocation {
+function callOf(command: CliCommand, parser: Parser, program: Parser): Invocation {
   const words = parser.args;
   for (const [i, argument] of command.arguments.entries()) {
     const word = words[i];

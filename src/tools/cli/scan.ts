@@ -3,7 +3,7 @@
 import { recordJson } from '../../modules/collection/index.ts';
 import { isBytes } from '../../runtime/base/index.ts';
 import type { ValueLayout } from '../../store/contract/index.ts';
-import type { CommandContext } from './common/command.ts';
+import type { CliContext } from './common/command.ts';
 import { encodeBytes, type TextEncoding } from './common/encoding.ts';
 import { keyEncodingOf, printedKey } from './common/key-argument.ts';
 import { listEntries, rangeOf } from './common/key-range.ts';
@@ -15,7 +15,7 @@ import { bytesText } from './text/units-text.ts';
 /** A value that lies on devices and was not asked for is shown by its size. Null: keys only. */
 type ShownValue = Uint8Array | ValueLayout | null;
 
-export async function run(context: CommandContext): Promise<void> {
+export async function run(context: CliContext): Promise<void> {
   const { settings, terminal, isJson } = context;
   const range = rangeOf(context);
   const isKeysOnly = settings.isOn('keysOnly');
@@ -32,19 +32,19 @@ export async function run(context: CommandContext): Promise<void> {
   });
 }
 
-function jsonLine(context: CommandContext, key: Uint8Array, shown: ShownValue): string {
+function jsonLine(context: CliContext, key: Uint8Array, shown: ShownValue): string {
   const { text, encoding: keyEncoding } = encodeBytes(key, keyEncodingOf(context));
   return JSON.stringify({ key: text, keyEncoding, ...valueFields(context, shown) });
 }
 
-function valueFields({ settings }: CommandContext, shown: ShownValue): object {
+function valueFields({ settings }: CliContext, shown: ShownValue): object {
   if (shown === null) return {};
   if (!isBytes(shown)) return { value: null, encoding: null, bytes: shown.bytes };
   const { text, encoding } = encodeBytes(shown, settings.text('encoding') as TextEncoding);
   return { value: text, encoding, bytes: shown.length };
 }
 
-function textLine(context: CommandContext, key: Uint8Array, shown: ShownValue): string {
+function textLine(context: CliContext, key: Uint8Array, shown: ShownValue): string {
   const keyEncoding = keyEncodingOf(context);
   const name = keyEncoding === 'utf8' ? printedKey(key) : textOf(key, keyEncoding);
   if (shown === null) return name;

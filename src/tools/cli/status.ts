@@ -13,7 +13,7 @@ import type {
   StoreStatus,
 } from '../../store/contract/index.ts';
 import { activityPairs, applicationTable, headline } from './cluster/text.ts';
-import type { Answer, CommandContext } from './common/command.ts';
+import type { Answer, CliContext } from './common/command.ts';
 import { exitCodes } from './common/exit-codes.ts';
 import { queryStore } from './common/with-store.ts';
 import { trafficText } from './slo/traffic-text.ts';
@@ -39,7 +39,7 @@ interface StatusReport {
 /** A shard without a leader must not hold up the status that reports it. */
 const definitionsWaitMs = 3_000;
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const [found, traffic] = await queryStore(context, (store) => {
     // The status is useful without the traffic.
     const asked = store.traffic().catch((error: unknown) => {
@@ -60,7 +60,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   };
 }
 
-async function reportOf(context: CommandContext, store: Themis): Promise<StatusReport> {
+async function reportOf(context: CliContext, store: Themis): Promise<StatusReport> {
   await surveyed(store);
   // Runs first, so that the health report includes any damage that counting finds.
   const contents = (await store.contents().catch(harmless('health reports the cause'))) ?? null;
@@ -76,7 +76,7 @@ async function unfinishedIn(store: Themis): Promise<StatusReport['unfinished']> 
   });
 }
 
-function statusText(context: CommandContext, report: StatusReport): string {
+function statusText(context: CliContext, report: StatusReport): string {
   const { status, health, contents, unfinished } = report;
   const { style, columns } = context.terminal;
   const { location, committedIndex, snapshotIndex, groups } = status;

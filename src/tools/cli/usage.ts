@@ -2,9 +2,9 @@
 import type { CommanderError } from 'commander';
 import { usageError } from '../../runtime/base/index.ts';
 import { nearestWord } from '../../runtime/config/index.ts';
-import type { Command } from './common/command.ts';
+import type { CliCommand } from './common/command.ts';
 
-type CommandPaths = readonly Command['path'][];
+type CliPaths = readonly CliCommand['path'][];
 
 /** Commands of Redis, Level, git and the shell, grouped with their equivalents here. */
 const synonyms: readonly (readonly string[])[] = [
@@ -24,7 +24,7 @@ const synonyms: readonly (readonly string[])[] = [
 export function usageMessage(
   error: CommanderError,
   words: readonly string[],
-  commands: readonly Command[],
+  commands: readonly CliCommand[],
 ): string {
   const shown = commands.filter(({ isHidden }) => isHidden !== true).map(({ path }) => path);
   const group = words.find((word) => shown.some(([noun, verb]) => noun === word && verb)) ?? null;
@@ -48,7 +48,7 @@ export function usageMessage(
 }
 
 /** Refuses `help nosuch`, for which the parser would print the page of the program. */
-export function checkTopic(topic: readonly string[], commands: readonly Command[]): void {
+export function checkTopic(topic: readonly string[], commands: readonly CliCommand[]): void {
   const paths = [['engine'], ['help'], ...commands.map(({ path }) => path)];
   const wrong = topic.findIndex((_, at) => !paths.some((path) => startsWith(path, topic, at + 1)));
   const unknown = topic[wrong];
@@ -62,18 +62,18 @@ function startsWith(path: readonly string[], topic: readonly string[], length: n
 }
 
 /** The command that the arguments begin with; empty if they begin with a flag. */
-function pathIn(words: readonly string[], shown: CommandPaths): readonly string[] {
+function pathIn(words: readonly string[], shown: CliPaths): readonly string[] {
   const found = shown.filter((path) => startsWith(words, path, path.length));
   return found.reduce((longest, path) => (path.length > longest.length ? path : longest), []);
 }
 
-function verbsOf(group: string, shown: CommandPaths): string {
+function verbsOf(group: string, shown: CliPaths): string {
   const verbs = shown.filter(([noun]) => noun === group).map(([, verb]) => verb);
   return `one of ${verbs.join(', ')}`;
 }
 
 /** Suggests a verb of the group if one is similar, and otherwise one of all commands. */
-function unknownCommand(word: string, group: string | null, shown: CommandPaths): string {
+function unknownCommand(word: string, group: string | null, shown: CliPaths): string {
   const problem = `there is no command '${word}'`;
   const verbs = shown.flatMap(([noun = '', verb = '']) => (noun === group ? [verb] : []));
   const all = ['--version', 'help', ...shown.map(([first = '']) => first)];

@@ -3,7 +3,7 @@
 import type { Themis } from '../../api/database/index.ts';
 import { placeOf, recordJson } from '../../modules/collection/index.ts';
 import { isBytes, usageError } from '../../runtime/base/index.ts';
-import type { Answer, CommandContext } from './common/command.ts';
+import type { Answer, CliContext } from './common/command.ts';
 import { decodeText, encodeBytes, type TextEncoding } from './common/encoding.ts';
 import { keyNotFound, namedKey, statOf } from './common/key-argument.ts';
 import { checkRawPut, deleteRaw } from './common/raw-writes.ts';
@@ -13,7 +13,7 @@ import { asBytes, readStore, throwIfAborted, withStore } from './common/with-sto
 import { isJobKey, jobJson } from './queue/job-json.ts';
 import { bytesText } from './text/units-text.ts';
 
-export async function put(context: CommandContext): Promise<Answer> {
+export async function put(context: CliContext): Promise<Answer> {
   const { terminal } = context;
   const [keyIn, [word]] = [namedKey(context), context.words];
   const value = givenValue(context);
@@ -34,7 +34,7 @@ export async function put(context: CommandContext): Promise<Answer> {
   return { value: { key: word, bytes }, isLine: true, text: terminal.isTty ? text : null };
 }
 
-function givenValue(context: CommandContext): Uint8Array | ValueInput {
+function givenValue(context: CliContext): Uint8Array | ValueInput {
   const word = context.words[1];
   const file = context.settings.text('file');
   if (word !== undefined && file !== null) {
@@ -53,7 +53,7 @@ const newline = 0x0a;
 /** Longest value that is printed as one string: base64 and JSON expand it, and V8 caps strings. */
 const textBytesMax = 128 * 1024 * 1024;
 
-export async function get(context: CommandContext): Promise<void> {
+export async function get(context: CliContext): Promise<void> {
   const { settings, terminal, isJson } = context;
   const keyIn = namedKey(context);
   const given = settings.text('encoding') as TextEncoding | 'raw' | null;
@@ -83,7 +83,7 @@ async function recordAt(store: Themis, key: Buffer): Promise<string | null> {
   return value === undefined ? null : (recordJson(key, value) ?? jobJson(key, value));
 }
 
-async function writeRaw(context: CommandContext, store: Themis, key: Uint8Array): Promise<void> {
+async function writeRaw(context: CliContext, store: Themis, key: Uint8Array): Promise<void> {
   let last: number | undefined;
   for await (const chunk of store.getStream(key)) {
     throwIfAborted(context.signal);
@@ -104,7 +104,7 @@ function textOf(word: string, value: Uint8Array, wanted: TextEncoding, isJson: b
   );
 }
 
-export async function increment(context: CommandContext): Promise<Answer> {
+export async function increment(context: CliContext): Promise<Answer> {
   const [keyIn, [word, amount = '1']] = [namedKey(context), context.words];
   const by = /^[-+]?\d+$/.test(amount) ? Number(amount) : Number.NaN;
   if (!Number.isSafeInteger(by)) {
@@ -123,7 +123,7 @@ export async function increment(context: CommandContext): Promise<Answer> {
 }
 
 /** Deleting an absent key succeeds, so that scripts can repeat the command. */
-export async function remove(context: CommandContext): Promise<Answer> {
+export async function remove(context: CliContext): Promise<Answer> {
   const [keyIn, [word]] = [namedKey(context), context.words];
   const wasThere = await withStore(context, async (store) => {
     const { key } = await keyIn(store);

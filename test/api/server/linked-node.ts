@@ -1,6 +1,6 @@
 /** A cluster of one node in this process, whose links a test configures. */
 import { rmSync } from 'node:fs';
-import { GrpcLinks, type GrpcLinksOptions } from '../../../src/api/server/grpc-links.ts';
+import { SocketLinks, type SocketLinksOptions } from '../../../src/api/server/socket-links.ts';
 import { type RunningNode, startNodeOn } from '../../../src/cluster/member/index.ts';
 import { nodeMachine } from '../../../src/cluster/replica/index.ts';
 import { EventLog } from '../../../src/runtime/events/index.ts';
@@ -9,7 +9,7 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { TestFolder } from '../../network/security/certificates.ts';
 import { freeAddresses } from './free-ports.ts';
 
-type Settings = Partial<GrpcLinksOptions> & { readonly shards: number };
+type Settings = Partial<SocketLinksOptions> & { readonly shards: number };
 
 /** With `certificates: '/certs'`, the node has the certificate of a TestFolder. */
 export async function withLinkedNode(
@@ -19,7 +19,7 @@ export async function withLinkedNode(
   const runtime = nodeRuntime();
   const directory = temporaryFolder();
   const [listen = ''] = await freeAddresses(1);
-  const links = await GrpcLinks.open({
+  const links = await SocketLinks.open({
     ...runtime,
     auditPath: '/certs/audit',
     busyMs: loopBusyMs,

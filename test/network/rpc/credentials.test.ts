@@ -17,7 +17,7 @@ import {
   type RpcChannel,
   RpcClient,
 } from '../../../src/network/rpc/index.ts';
-import { PeerStream } from '../../../src/network/rpc/network/grpc-network.ts';
+import { PeerStream } from '../../../src/network/rpc/network/peer-network.ts';
 import type {
   CertificateFolder,
   CertificateIdentity,

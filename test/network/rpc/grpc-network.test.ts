@@ -1,7 +1,7 @@
 /** Packets between nodes over real sockets: order, lost connections, urgent packets. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GrpcNetwork, RpcClient, RpcServer } from '../../../src/network/rpc/index.ts';
+import { PeerNetwork, RpcClient, RpcServer } from '../../../src/network/rpc/index.ts';
 import type { NodeStart } from '../../../src/protocols/metadata/index.ts';
 import { nodeClock, nodeTimers, type Transport } from '../../../src/runtime/io/index.ts';
 
@@ -35,7 +35,7 @@ async function start(node: number, port = 0, isExpired = () => false): Promise<N
       return isFormer;
     },
   };
-  const network = new GrpcNetwork({ client, timers, places: () => places, isExpired });
+  const network = new PeerNetwork({ client, timers, places: () => places, isExpired });
   const { methods } = network;
   const interceptors = [] as const;
   const options = {

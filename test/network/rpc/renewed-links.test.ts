@@ -1,7 +1,7 @@
 /** Links between nodes move to new certificates, so the removal of the old CA cuts none. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GrpcNetwork, RpcClient, RpcServer } from '../../../src/network/rpc/index.ts';
+import { PeerNetwork, RpcClient, RpcServer } from '../../../src/network/rpc/index.ts';
 import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.ts';
 import { eventually } from '../../deploy/eventually.ts';
 import { authority, issueAuthority, issueFor, node, TestFolder } from '../security/certificates.ts';
@@ -31,7 +31,7 @@ async function start(number: number, ports: Map<number, number>) {
     isReplaced: () => false,
   });
   const client = new RpcClient({ certificates, timers, keepsRefused: true });
-  const network = new GrpcNetwork({ client, timers, places, isExpired: () => false });
+  const network = new PeerNetwork({ client, timers, places, isExpired: () => false });
   const served = { certificates, timers, clock: nodeClock(), methods: network.methods };
   const server = await RpcServer.listen({
     ...served,

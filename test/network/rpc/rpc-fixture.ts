@@ -2,8 +2,8 @@
 
 import { HealthDefinition } from '../../../src/network/rpc/generated/grpc/health/v1/health.ts';
 import {
-  GrpcNetwork,
   healthService,
+  PeerNetwork,
   type RpcChannel,
   RpcClient,
   RpcServer,
@@ -74,7 +74,7 @@ export function consensusMethods(): Method[] {
   const places = (): never => {
     throw new Error('the network is never connected');
   };
-  return new GrpcNetwork({ client, timers, places, isExpired: () => false }).methods;
+  return new PeerNetwork({ client, timers, places, isExpired: () => false }).methods;
 }
 
 export interface FixtureOptions {

@@ -9,7 +9,7 @@ import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/i
 import { codeOf, messageOf } from '../../../src/runtime/base/index.ts';
 import type { RandomStream } from '../../../src/runtime/io/index.ts';
 import type {
-  HistoryRecorder,
+  ClientRecorder,
   KeyValueInput,
   KeyValueOutput,
 } from '../../../src/tools/checker/index.ts';
@@ -18,7 +18,7 @@ import type { Scheduler } from '../scheduler.ts';
 export interface EngineClientAround {
   readonly scheduler: Scheduler;
   readonly random: RandomStream;
-  readonly recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
+  readonly recorder: ClientRecorder<KeyValueInput, KeyValueOutput>;
   readonly thinkMs: number;
   /** By which the twins are written; null for that of batches. */
   readonly protocol: ProtocolName | null;

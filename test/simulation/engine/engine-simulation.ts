@@ -4,7 +4,7 @@ import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-
 import type { ProtocolName } from '../../../src/protocols/transaction/index.ts';
 import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
 import {
-  HistoryRecorder,
+  ClientRecorder,
   type KeyValueInput,
   type KeyValueOutput,
 } from '../../../src/tools/checker/index.ts';
@@ -35,7 +35,7 @@ class EngineClients implements StoreUser {
   readonly #trial: StoreTrial;
   readonly #kernel: LoadedKernel;
   readonly #keys: readonly string[];
-  readonly #recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
+  readonly #recorder: ClientRecorder<KeyValueInput, KeyValueOutput>;
   readonly #clients: readonly EngineClient[];
   operations = 0;
   #processes = 0;
@@ -45,7 +45,7 @@ class EngineClients implements StoreUser {
     this.#kernel = kernel;
     const { scheduler, swarm, random, host, fail } = trial;
     const keys = Array.from({ length: swarm.keys }, (_, i) => `k${i}`);
-    const recorder = new HistoryRecorder<KeyValueInput, KeyValueOutput>(() => {
+    const recorder = new ClientRecorder<KeyValueInput, KeyValueOutput>(() => {
       return Math.round(scheduler.nowMs * 1e6);
     });
     this.#keys = keys;

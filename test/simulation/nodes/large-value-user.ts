@@ -7,7 +7,7 @@ import type { RoutedStore } from '../../../src/cluster/router/index.ts';
 import { codeOf, KiB, MiB, messageOf } from '../../../src/runtime/base/index.ts';
 import type { RandomStream } from '../../../src/runtime/io/index.ts';
 import type {
-  HistoryRecorder,
+  ClientRecorder,
   KeyValueInput,
   KeyValueOutput,
 } from '../../../src/tools/checker/index.ts';
@@ -17,7 +17,7 @@ import type { Scheduler } from '../scheduler.ts';
 export interface LargeValueUserDeps {
   readonly random: RandomStream;
   readonly scheduler: Scheduler;
-  readonly recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
+  readonly recorder: ClientRecorder<KeyValueInput, KeyValueOutput>;
   readonly store: () => RoutedStore | null;
   readonly nextProcess: () => number;
   readonly fail: (error: unknown) => void;

@@ -8,7 +8,7 @@ import { limits } from '../../../src/runtime/config/index.ts';
 import { seededRandom } from '../../../src/runtime/io/index.ts';
 import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
 import {
-  HistoryRecorder,
+  ClientRecorder,
   type KeyValueInput,
   type KeyValueOutput,
 } from '../../../src/tools/checker/index.ts';
@@ -77,7 +77,7 @@ export class NodesSimulation {
   readonly #clients: readonly SimClientProcess[];
   readonly #users: readonly NodesUser[];
   readonly #keys: readonly string[];
-  readonly #recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
+  readonly #recorder: ClientRecorder<KeyValueInput, KeyValueOutput>;
   #answered = 0;
   #processes = 0;
 
@@ -89,7 +89,7 @@ export class NodesSimulation {
     const swarm = { ...drawn, leadingLast: leadingLastOf(random.stream('leading last'), drawn) };
     this.#swarm = swarm;
     this.#keys = Array.from({ length: swarm.keys }, (_, i) => `k${i}`);
-    this.#recorder = new HistoryRecorder(() => Math.round(scheduler.nowMs * 1e6));
+    this.#recorder = new ClientRecorder(() => Math.round(scheduler.nowMs * 1e6));
     const { delayMaxMs, bufferBytes } = swarm;
     const net = random.stream('net');
     this.#land = new SimLand({ scheduler, trace, random: net, delayMaxMs, bufferBytes });

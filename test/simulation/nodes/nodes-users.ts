@@ -5,7 +5,7 @@ import type { Random } from '../../../src/runtime/io/index.ts';
 import type { CounterEntry } from '../../../src/tools/chaos/workloads/counters.ts';
 import type { MeterEntry } from '../../../src/tools/chaos/workloads/meters.ts';
 import type {
-  HistoryRecorder,
+  ClientRecorder,
   KeyValueInput,
   KeyValueOutput,
 } from '../../../src/tools/checker/index.ts';
@@ -31,7 +31,7 @@ export interface UsersDeps {
   readonly swarm: NodesSwarm;
   readonly scheduler: Scheduler;
   readonly random: Random;
-  readonly recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
+  readonly recorder: ClientRecorder<KeyValueInput, KeyValueOutput>;
   readonly isolation: IsolationHistory;
   readonly increments: CounterEntry[];
   readonly metered: MeterEntry[];

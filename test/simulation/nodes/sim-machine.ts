@@ -1,6 +1,6 @@
 /** A machine with a node on it: its disk outlives the processes that run on it. */
 
-import { GrpcLinks } from '../../../src/api/server/grpc-links.ts';
+import { SocketLinks } from '../../../src/api/server/socket-links.ts';
 import type { NodeStoreOptions, RunningNode } from '../../../src/cluster/member/index.ts';
 import { NodeProcess } from '../../../src/cluster/member/start/node-process.ts';
 import { startNodeOn } from '../../../src/cluster/member/start/start-node-on.ts';
@@ -221,7 +221,7 @@ export class SimMachine {
     const { life } = running;
     const { clock, timers } = life;
     const machine = this.#machineOf(running);
-    const links = await GrpcLinks.open({
+    const links = await SocketLinks.open({
       auditPath: `${location}-audit`,
       // Busy enough for a long write to rest.
       busyMs: () => clock.monotonicMs() / 4,
@@ -273,7 +273,7 @@ export class SimMachine {
     node.whenStopped().then((error) => this.#ended(running, error));
   }
 
-  #countPackets(links: GrpcLinks): void {
+  #countPackets(links: SocketLinks): void {
     const networkOf = links.network.bind(links);
     const counted = (network: Network): Network => ({
       connect: (node) => {

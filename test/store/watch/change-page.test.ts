@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isInRange, nameOf } from '../../../src/protocols/transaction/index.ts';
-import { commandOf } from '../../../src/store/backup/archive/runs.ts';
+import { commandOf } from '../../../src/store/backup/archive/sorted-runs.ts';
 import {
   ChangePageBuilder,
   commitsOf,

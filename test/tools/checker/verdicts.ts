@@ -8,7 +8,7 @@ import {
   type ListSteps,
   type RecordedTransaction,
 } from '../../../src/tools/checker/index.ts';
-import type { History } from '../../../src/tools/checker/linearizability/history.ts';
+import type { ClientHistory } from '../../../src/tools/checker/linearizability/client-history.ts';
 import type { KeyValueOperation } from '../../../src/tools/checker/linearizability/key-value-model.ts';
 
 /** How many anomalies are shown. */
@@ -36,7 +36,7 @@ export function mustBeLinearizable(
 
 /** Recordings of one run share a source of time, and each process is in one of them. */
 export function transactionsOf(
-  ...histories: readonly History<ListSteps, ListSteps>[]
+  ...histories: readonly ClientHistory<ListSteps, ListSteps>[]
 ): RecordedTransaction[] {
   const transactions: RecordedTransaction[] = [];
   for (const history of histories) {

@@ -15,7 +15,7 @@ import { loadKernel } from '../../../src/runtime/kernel/index.ts';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.ts';
 import { openStoreOn } from '../../../src/store/core/plain/open-store.ts';
 import { commands } from '../../../src/tools/cli/commands.ts';
-import type { Command, CommandEnvironment } from '../../../src/tools/cli/common/command.ts';
+import type { CliCommand, CliEnvironment } from '../../../src/tools/cli/common/command.ts';
 import type { ExitCode } from '../../../src/tools/cli/common/exit-codes.ts';
 import { runProgram } from '../../../src/tools/cli/program.ts';
 import { MemoryFileSystem, MemoryStores } from '../../doubles/index.ts';
@@ -60,9 +60,9 @@ export interface RunOptions {
   readonly tty?: number;
   readonly clock?: Clock;
   readonly timers?: Timers;
-  readonly commands?: readonly Command[];
+  readonly commands?: readonly CliCommand[];
   readonly signal?: AbortSignal;
-  readonly startNode?: CommandEnvironment['startNode'];
+  readonly startNode?: CliEnvironment['startNode'];
   readonly onOpen?: (store: Themis) => void;
 }
 

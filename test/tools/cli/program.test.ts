@@ -2,12 +2,16 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ErrorCode, ThemisError } from '../../../src/runtime/base/index.ts';
-import type { Command, RunCommand } from '../../../src/tools/cli/common/command.ts';
+import type { CliAction, CliCommand } from '../../../src/tools/cli/common/command.ts';
 import { exitCodeMeanings, exitCodes } from '../../../src/tools/cli/common/exit-codes.ts';
 import { PipeClosed } from '../../../src/tools/cli/text/terminal.ts';
 import { Machine, type RunOptions } from './in-process.ts';
 
-function command(path: readonly string[], run: RunCommand, more: Partial<Command> = {}): Command {
+function command(
+  path: readonly string[],
+  run: CliAction,
+  more: Partial<CliCommand> = {},
+): CliCommand {
   return {
     path,
     summary: `what ${path.join(' ')} does`,
@@ -21,11 +25,11 @@ function command(path: readonly string[], run: RunCommand, more: Partial<Command
   };
 }
 
-async function run(commands: readonly Command[], words: string[], options: RunOptions = {}) {
+async function run(commands: readonly CliCommand[], words: string[], options: RunOptions = {}) {
   return new Machine().run(words, { ...options, commands });
 }
 
-const fine: RunCommand = async ({ terminal, words }) => {
+const fine: CliAction = async ({ terminal, words }) => {
   await terminal.write(`ran ${words.join(',')}\n`);
   return 0;
 };
@@ -57,7 +61,7 @@ test('a command is one word, or a noun and a verb', async () => {
 });
 
 test('flags are understood before and after the command', async () => {
-  const json: RunCommand = async ({ isJson, terminal }) => {
+  const json: CliAction = async ({ isJson, terminal }) => {
     await terminal.write(String(isJson));
     return 0;
   };
@@ -70,7 +74,7 @@ test('flags are understood before and after the command', async () => {
 });
 
 test('a flag between a noun and its verb is honoured or refused', async () => {
-  const show: RunCommand = ({ settings, terminal }) => terminal.write(`${settings.text('dir')}`);
+  const show: CliAction = ({ settings, terminal }) => terminal.write(`${settings.text('dir')}`);
   const listen = { key: 'listen', kind: 'text', placeholder: 'text', description: '' } as const;
   const own = [command(['node'], fine, { flags: [listen] }), command(['node', 'fence'], show)];
   assert.match((await run(own, ['node', '--dir', 'n1', 'fence'])).out, /n1$/);
@@ -79,7 +83,7 @@ test('a flag between a noun and its verb is honoured or refused', async () => {
 });
 
 test('a flag that begins with no- is a switch under its own key', async () => {
-  const noColor: RunCommand = ({ settings, terminal }) => {
+  const noColor: CliAction = ({ settings, terminal }) => {
     return terminal.write(String(settings.isOn('noColor')));
   };
   const commands = [command(['c'], noColor)];
@@ -165,7 +169,7 @@ test('with -o json errors are JSON, also those of the command line itself', asyn
 });
 
 test('a flag is no value of the flag before it, unless it is joined', async () => {
-  const show: RunCommand = async ({ settings, terminal }) => {
+  const show: CliAction = async ({ settings, terminal }) => {
     await terminal.write(`${settings.text('dir')}`);
   };
   const commands = [command(['c'], show)];
@@ -225,7 +229,7 @@ test('typing errors are met with a suggestion', async () => {
 
 test('the settings of a file reach the command, and unknown ones are refused', async () => {
   const flags = [{ key: 'limit', kind: 'text', placeholder: 'n', description: '' }] as const;
-  const show: RunCommand = async ({ settings, terminal }) => {
+  const show: CliAction = async ({ settings, terminal }) => {
     await terminal.write(`${settings.text('limit')} ${settings.text('dir')}`);
     return 0;
   };

@@ -14,7 +14,7 @@
 import { readU64, ThemisError, viewOf, writeU64 } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 
-export interface LostRun {
+export interface LostSlots {
   readonly first: number;
   readonly last: number;
   /** The log index from which the shard no longer owns these slots. */
@@ -28,11 +28,11 @@ const runBytes = 16;
 export class Territory {
   static readonly whole = new Territory(0, [], null);
   readonly generation: number;
-  readonly lost: readonly LostRun[];
+  readonly lost: readonly LostSlots[];
   /** The version at which the shard took over its keys; null unless it came from a split. */
   readonly origin: number | null;
 
-  private constructor(generation: number, lost: readonly LostRun[], origin: number | null) {
+  private constructor(generation: number, lost: readonly LostSlots[], origin: number | null) {
     this.origin = origin;
     this.generation = generation;
     this.lost = lost;
@@ -54,7 +54,7 @@ export class Territory {
       const message = `The record of a shard's slots is malformed (${bytes.length} bytes).`;
       throw new ThemisError('THEMIS_STATE_CORRUPT', message);
     }
-    const all = Array.from({ length: runs }, (_, at): LostRun => {
+    const all = Array.from({ length: runs }, (_, at): LostSlots => {
       const from = headerBytes + at * runBytes;
       const [first, last] = [view.getUint32(from, true), view.getUint32(from + 4, true)];
       return { first, last, index: readU64(view, from + 8) };
@@ -66,7 +66,7 @@ export class Territory {
 
   /** The next generation, without these slots from this entry on. */
   without(slots: readonly number[], generation: number, index: number): Territory {
-    const runs: LostRun[] = [];
+    const runs: LostSlots[] = [];
     for (const slot of slots) {
       const run = runs.at(-1);
       if (run?.last === slot - 1) runs[runs.length - 1] = { ...run, last: slot };

@@ -142,7 +142,7 @@ function endsByItself(method: Method | undefined): boolean {
 
 function start(method: Method, stream: ServerStream, call: ServerCall): void {
   if (method.kind !== 'port') {
-    stream.listener = new RequestRun(method, call);
+    stream.listener = new RequestExecution(method, call);
     return;
   }
   stream.messageBytesMax = method.messageBytesMax;
@@ -162,7 +162,7 @@ function late(when: string): ThemisError {
 }
 
 /** A call with one request and one answer, or a list of answers. */
-class RequestRun implements ServerStreamListener {
+class RequestExecution implements ServerStreamListener {
   readonly #method: MethodOf<'unary' | 'list' | 'feed'>;
   readonly #call: ServerCall;
   #request: Buffer | null = null;

@@ -54,9 +54,9 @@ import {
   writeVersion,
 } from '../records/state-record.ts';
 import { BlobReference, blobOf } from '../records/stored-value.ts';
-import { HistoryWriter } from './applier-history.ts';
 import { BlobRegistry } from './blob-registry.ts';
 import { removeStaleExpiries, resolveExpiries } from './expiry-list.ts';
+import { OldVersionWriter } from './old-versions.ts';
 import { OperationGroup } from './operation-group.ts';
 
 export interface ApplierDeps {
@@ -99,7 +99,7 @@ export class Applier {
   #wholeFrom = 0;
   readonly #stream: number;
   readonly #batchBytesMax: number;
-  readonly #history: HistoryWriter;
+  readonly #history: OldVersionWriter;
   readonly #registry: BlobRegistry;
   readonly #keyScratch = new ScratchBytes();
   readonly #recordScratch = new ScratchBytes();
@@ -123,7 +123,7 @@ export class Applier {
     this.#batchBytesMax = options.batchBytesMax ?? limits.applyBytesMax;
     const { store, kernel, liveSnapshots } = options;
     this.#registry = new BlobRegistry(store, kernel);
-    this.#history = new HistoryWriter(store, kernel, liveSnapshots, this.#registry);
+    this.#history = new OldVersionWriter(store, kernel, liveSnapshots, this.#registry);
     this.#gathering = emptyGathering(options.store);
     this.#other = emptyGathering(options.store);
     this.#appendedIndex = options.meta.appliedIndex;

@@ -16,7 +16,6 @@ import { BaseKeeper } from './base-keeper.ts';
 import { listBases } from './bases.ts';
 import { type BranchRecord, childName, readBranchRecord, recordBranch } from './branches.ts';
 import { CutQueue } from './cut-queue.ts';
-import { isBlank, type Standing, StoreHistories } from './histories.ts';
 import { type ChainBreak, ChainWatch } from './holes.ts';
 import type { JobDeps } from './lacking-values.ts';
 import { fenced, isAbandoned, requireOwner } from './ownership.ts';
@@ -30,6 +29,7 @@ import {
   segmentName,
 } from './segments.ts';
 import { Shipper } from './shipper.ts';
+import { isBlank, type Standing, StoreChecksums } from './store-checksums.ts';
 import { type ArchivedStore, type CutVersions, type HeldCut, logsOf } from './store-cuts.ts';
 import { gapsSince, type TimeSpan } from './timeline.ts';
 import { WaitingCuts } from './waiting-cuts.ts';
@@ -107,7 +107,7 @@ export class ArchiveWriter {
   readonly term: number;
   /** The check for missing objects, which runs concurrently with the rounds. */
   looking: Promise<void> | null = null;
-  histories: StoreHistories | null = null;
+  histories: StoreChecksums | null = null;
   #branch = mainBranch;
   #watch: ChainWatch;
   readonly #deps: ArchiveWriterDeps;
@@ -311,7 +311,7 @@ export class ArchiveWriter {
     if (archive.name !== this.#branch) await this.#enter(archive.name);
     const job = this.keeper.running;
     const bases = await listBases(archive);
-    this.histories ??= new StoreHistories(logs, kernel, archive.id, term);
+    this.histories ??= new StoreChecksums(logs, kernel, archive.id, term);
     const { histories } = this;
     await Promise.all([histories.load(), this.#inherit()]);
     let head = await readHead(archive);
@@ -367,7 +367,7 @@ export class ArchiveWriter {
   /**
    * Reports the losses that need no new chain: later rounds ship the log again, or write the base.
    */
-  #reportLosses(head: ArchiveSegment | null, standing: Standing, histories: StoreHistories): void {
+  #reportLosses(head: ArchiveSegment | null, standing: Standing, histories: StoreChecksums): void {
     const { keeper } = this;
     const hasBase = head !== null && keeper.routeTo(head.header) !== null;
     const isCut = histories.isPast(head?.number ?? 0);
@@ -388,7 +388,7 @@ export class ArchiveWriter {
   async #standing(
     archive: ArchiveObjects,
     head: ArchiveSegment,
-    histories: StoreHistories,
+    histories: StoreChecksums,
   ): Promise<Standing | 'diverges'> {
     const { store, term, leads, gap, isReplaceable } = this.#deps;
     const last = head.header;
@@ -422,7 +422,7 @@ export class ArchiveWriter {
   /** Records a new branch in the store. */
   async #branchOff(
     { archive: parent, head, standing }: ParentBranch,
-    histories: StoreHistories,
+    histories: StoreChecksums,
     record: BranchRecord | null,
   ): Promise<void> {
     const { store, events } = this.#deps;

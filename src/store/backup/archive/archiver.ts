@@ -48,12 +48,12 @@ import { openArchive, type RestorePoint, restorePointAt } from './archive-reader
 import { type ArchiveState, isLasting, ruleIn, stateAfterFailure } from './archive-states.ts';
 import { ArchiveWriter, type RoundKind } from './archive-writer.ts';
 import { Backpressure } from './backpressure.ts';
-import { isBlank } from './histories.ts';
 import type { ChainBreak } from './holes.ts';
 import { RivalWatch } from './rival-watch.ts';
 import type { ArchiveSegment } from './segments.ts';
 import { timeText } from './spans.ts';
 import { decideStart, findingOf, inspectArchive, type StoreCondition } from './start-table.ts';
+import { isBlank } from './store-checksums.ts';
 import type { ArchivedStore } from './store-cuts.ts';
 import { AskedProgress } from './writer-progress.ts';
 

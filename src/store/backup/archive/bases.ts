@@ -24,7 +24,6 @@ import {
   referenceOf,
   valueNameOf,
 } from './large-values.ts';
-import { MomentHash, type Run, readRun, type StoredRun, writeRun } from './runs.ts';
 import {
   type ArchiveSegment,
   type BaseName,
@@ -32,6 +31,13 @@ import {
   segmentName,
   segmentNumbers,
 } from './segments.ts';
+import {
+  MomentHash,
+  readRun,
+  type SortedRun,
+  type StoredSortedRun,
+  writeRun,
+} from './sorted-runs.ts';
 import type { HeldCut } from './store-cuts.ts';
 import type { ReusedValue } from './value-scrub.ts';
 
@@ -41,7 +47,7 @@ export interface BaseDescriptor extends BaseName {
   readonly chainBytes: number;
   /** See Timeline. */
   readonly ageMs?: number | undefined;
-  readonly run: StoredRun;
+  readonly run: StoredSortedRun;
   /** See MomentHash. */
   readonly hash: string;
   /** Absent if it was not recorded; see `lineageAt`. */
@@ -149,7 +155,7 @@ export async function writeBase(
     } else reused.push({ key: nameOf(operation.key), name: valueNameOf(value) });
     return { ...operation, value };
   };
-  async function* entries(): Run {
+  async function* entries(): SortedRun {
     for await (const read of held.entries()) {
       const page = [...read];
       if (page.some(({ type }) => type === 'blob')) {

@@ -14,9 +14,9 @@ import { historyKeysStart } from '../../../storage/state/index.ts';
 import type { WatchedLogs } from '../../watch/index.ts';
 import type { ArchiveObjects } from './archive-objects.ts';
 import { removeAll } from './bases.ts';
-import { type GroupPoint, newestPoints } from './histories.ts';
 import { type ArchiveSegment, type Fork, seemsRunning } from './segments.ts';
 import { type ArchiveContents, readContents, timeText } from './spans.ts';
+import { type GroupPoint, newestPoints } from './store-checksums.ts';
 import { pauseMsMax } from './timeline.ts';
 
 export interface BranchRecord extends Pick<Fork, 'inherited' | 'isCopy' | 'rolledBackToMs'> {

@@ -33,7 +33,7 @@ import {
   valueNameOf,
   writeValue,
 } from './large-values.ts';
-import { commandOf } from './runs.ts';
+import { commandOf } from './sorted-runs.ts';
 import type { HeldCut } from './store-cuts.ts';
 
 /** A large value in the archive; `value` is its reference. */

@@ -12,7 +12,6 @@ import { type ArchiveObjects, archiveCorrupt, newBaseAdvice } from './archive-ob
 import { type BaseDescriptor, causeOfFailure, lossOf, readBase } from './bases.ts';
 import { keysAmong, keysText, lackingNames, namingKey } from './lacking-values.ts';
 import { manifestIn, readValue, valueNameOf } from './large-values.ts';
-import { mergedRuns, type Run, readAhead, readRun } from './runs.ts';
 import {
   type ArchiveHeader,
   type ReplayRoute,
@@ -22,6 +21,7 @@ import {
   type WholeSegment,
 } from './segments.ts';
 import { SortedLog } from './sorted-log.ts';
+import { mergedRuns, readAhead, readRun, type SortedRun } from './sorted-runs.ts';
 import { type ArchiveSpan, timeText } from './spans.ts';
 
 /** `segmentsMax` reaches to the end of the span, so an earlier time needs fewer. */
@@ -106,7 +106,7 @@ export class ArchiveMoment {
   }
 
   /** The entries in key order, including expired ones. */
-  async *entries(range: KeyRange = {}): Run {
+  async *entries(range: KeyRange = {}): SortedRun {
     const base = this.#explained(readRun(this.#archive, this.base.run, range));
     const isIn = ({ key }: CommandOperation): boolean => isInRange(nameOf(key), range);
     for await (const page of mergedRuns([base, ...this.#log.runs(range)])) {
@@ -241,7 +241,7 @@ function advised(error: unknown): unknown {
   return new ThemisError(error.code, `${error.message} ${newBaseAdvice}`);
 }
 
-function cursorOver(read: (range: KeyRange) => Run, range: KeyRange): StoreCursor {
+function cursorOver(read: (range: KeyRange) => SortedRun, range: KeyRange): StoreCursor {
   let pages = read(range)[Symbol.asyncIterator]();
   let page: readonly CommandOperation[] = [];
   let at = 0;

@@ -7,7 +7,6 @@ import { limits } from '../../../runtime/config/index.ts';
 import { versionFloorKey } from '../../../storage/state/index.ts';
 import { type ArchiveObjects, archiveAway } from './archive-objects.ts';
 import { recordBranch } from './branches.ts';
-import { beginHistories } from './histories.ts';
 import type { ArchiveMoment } from './moment.ts';
 import {
   type ArchiveHeader,
@@ -17,6 +16,7 @@ import {
   readHead,
   seemsRunning,
 } from './segments.ts';
+import { beginChecksums } from './store-checksums.ts';
 import { type ArchivedStore, logsOf } from './store-cuts.ts';
 import { advanced } from './timeline.ts';
 
@@ -71,7 +71,7 @@ export async function handOver(archive: ArchiveObjects, handover: Handover): Pro
   const { heir, moment } = handover;
   const logs = logsOf(heir);
   const owner = must(logs.storeId, 'a restored store has an id');
-  const shards = await beginHistories(logs, archive.id, handover.head.number);
+  const shards = await beginChecksums(logs, archive.id, handover.head.number);
   const floor = (await heir.get(versionFloorKey))?.toString('base64') ?? null;
   await recordBranch(logs, archive, { branch: archive.name });
   for (let attempt = 0; attempt < attemptsMax; attempt++) {

@@ -11,8 +11,8 @@ import { causeOfFailure, lossOf, readBase } from './bases.ts';
 import { keysAmong, namingKey } from './lacking-values.ts';
 import { isReference, largeAtOnce, readValue, valueNameOf } from './large-values.ts';
 import { ArchiveMoment, type MomentChoice } from './moment.ts';
-import { commandsIn, MomentHash, readAhead } from './runs.ts';
 import { type BaseName, readSegment, requireLink, type StateCheck } from './segments.ts';
+import { commandsIn, MomentHash, readAhead } from './sorted-runs.ts';
 import { type ArchiveContents, type ArchiveSpan, readContents, spanAt, timeText } from './spans.ts';
 
 export interface RehearsalReport {

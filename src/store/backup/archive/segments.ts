@@ -17,7 +17,7 @@ import { limits } from '../../../runtime/config/index.ts';
 import { floorOf } from '../../../storage/state/index.ts';
 import type { RunRecords } from '../lineage.ts';
 import { type ArchiveObjects, archiveCorrupt, type ObjectWrite } from './archive-objects.ts';
-import type { HistoryPoint } from './history.ts';
+import type { ChecksumPoint } from './log-checksums.ts';
 import type { Timeline } from './timeline.ts';
 
 /** How a branch relates to those before it. */
@@ -95,7 +95,7 @@ export interface ShardProgress {
   /** The version at the newest moment; null for a shard that was split off after it. */
   readonly marked: number | null;
   /** The checksums of the archived commands, which may reach beyond that moment. */
-  readonly history: HistoryPoint;
+  readonly history: ChecksumPoint;
 }
 
 export interface StateCheck {

@@ -20,12 +20,10 @@ import { limits } from '../../../runtime/config/index.ts';
 import { putsLarge, type WatchedLogs } from '../../watch/index.ts';
 import { type ArchiveObjects, archiveAway } from './archive-objects.ts';
 import type { BranchRecord } from './branches.ts';
-import type { StoreHistories } from './histories.ts';
-import { changesData, type HistoryPoint, originPoint } from './history.ts';
 import type { LackingValues } from './lacking-values.ts';
 import { largeAtOnce, referenceOf } from './large-values.ts';
+import { type ChecksumPoint, changesData, originPoint } from './log-checksums.ts';
 import { ReusedBytes } from './reused-bytes.ts';
-import { commandOf, commandsIn } from './runs.ts';
 import {
   type ArchiveHeader,
   type ArchiveSegment,
@@ -33,6 +31,8 @@ import {
   type ShardProgress,
   type StateCheck,
 } from './segments.ts';
+import { commandOf, commandsIn } from './sorted-runs.ts';
+import type { StoreChecksums } from './store-checksums.ts';
 import { type CutVersions, type HeldCut, ShardLogReader } from './store-cuts.ts';
 import { advanced, beginsSpan, type NextMoment, stallStartMs, type Timeline } from './timeline.ts';
 
@@ -40,7 +40,7 @@ export interface ShipperDeps {
   readonly archive: ArchiveObjects;
   readonly logs: WatchedLogs;
   readonly lacking: LackingValues;
-  readonly histories: StoreHistories;
+  readonly histories: StoreChecksums;
   /** Whether the logs have the writes of the archive. */
   readonly sharesWrites: boolean;
   /** Whether the chain has a base by now. */
@@ -273,7 +273,7 @@ export class Shipper {
     return this.line;
   }
 
-  #addShard(group: number, after: number, start: HistoryPoint): ShippedShard {
+  #addShard(group: number, after: number, start: ChecksumPoint): ShippedShard {
     const { logs, histories } = this.#deps;
     const reader = new ShardLogReader(logs, group, after, histories.follow(start));
     const shard = { reader, marked: null };

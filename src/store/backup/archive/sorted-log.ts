@@ -19,7 +19,14 @@ import {
 } from '../../../runtime/io/index.ts';
 import { belongsToData, lapsedCount } from '../../../storage/state/index.ts';
 import { ArchiveObjects } from './archive-objects.ts';
-import { commandsIn, mergedRuns, type Run, readRun, type StoredRun, writeRun } from './runs.ts';
+import {
+  commandsIn,
+  mergedRuns,
+  readRun,
+  type SortedRun,
+  type StoredSortedRun,
+  writeRun,
+} from './sorted-runs.ts';
 
 /** Heap bytes of an operation, in addition to its key and value. */
 const operationOverheadBytes = 320;
@@ -37,7 +44,7 @@ export class SortedLog {
   #bytes = 0;
   #scratch: ArchiveObjects | null = null;
   /** Oldest first. */
-  readonly #stored: { readonly run: StoredRun; readonly level: number }[] = [];
+  readonly #stored: { readonly run: StoredSortedRun; readonly level: number }[] = [];
   #written = 0;
 
   /** `range`: the keys to keep; null for all. */
@@ -54,7 +61,7 @@ export class SortedLog {
   }
 
   /** Oldest first; each call reads them anew. */
-  runs(range: KeyRange): Run[] {
+  runs(range: KeyRange): SortedRun[] {
     const scratch = this.#scratch;
     const stored =
       scratch === null ? [] : this.#stored.map(({ run }) => readRun(scratch, run, range));
@@ -81,7 +88,7 @@ export class SortedLog {
     }
   }
 
-  async *#inMemory(): Run {
+  async *#inMemory(): SortedRun {
     const operations = this.#operations;
     this.#sorted ??= [...operations.keys()]
       .sort()
@@ -101,14 +108,14 @@ export class SortedLog {
     this.#bytes = 0;
   }
 
-  async #store(run: Run, level: number): Promise<void> {
+  async #store(run: SortedRun, level: number): Promise<void> {
     this.#scratch ??= await newScratch();
     const scratch = this.#scratch;
     const name = `runs/${this.#written++}`;
     this.#stored.push({ run: await writeRun(scratch, name, run, partBytes), level });
     if (this.#stored.at(-fanIn)?.level !== level) return;
     const merged = this.#stored.splice(-fanIn).map((one) => one.run);
-    const runs = merged.map((one) => readRun(scratch, one)) as [Run, ...Run[]];
+    const runs = merged.map((one) => readRun(scratch, one)) as [SortedRun, ...SortedRun[]];
     await this.#store(mergedRuns(runs), level + 1);
     for (const { name, firstKeys } of merged) {
       for (const index of firstKeys.keys()) await scratch.store.remove(`${name}-${index}`);

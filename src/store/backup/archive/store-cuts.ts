@@ -16,9 +16,9 @@ import { type ChangePage, ChangePageBuilder, type WatchedLogs } from '../../watc
 import { EntryReader } from '../entry-reader.ts';
 import { type Lineage, positionOf } from '../lineage.ts';
 import { dataRange, readLineage } from '../restore-source.ts';
-import type { LogHistory } from './history.ts';
+import type { LogChecksums } from './log-checksums.ts';
 import { LogPages } from './log-pages.ts';
-import type { Run } from './runs.ts';
+import type { SortedRun } from './sorted-runs.ts';
 
 export type ArchivedStore = Pick<
   PublicStore,
@@ -118,7 +118,7 @@ export class HeldCut {
   }
 
   /** The entries at the cut. The value of a `blob` operation is its manifest. */
-  async *entries(range = dataRange): Run {
+  async *entries(range = dataRange): SortedRun {
     let page: CommandOperation[] = [];
     const cursor = this.#store.iterate(asInternal(range), this.#snapshot);
     const reader = new EntryReader(cursor, async (entries) => {
@@ -171,7 +171,7 @@ export class ShardLogReader {
   version: number;
   readonly #logs: WatchedLogs;
   readonly #group: number;
-  readonly history: LogHistory;
+  readonly history: LogChecksums;
   readonly #pages: LogPages;
   #page: ChangePage;
   /** The first command of the page that was not returned. */
@@ -180,7 +180,7 @@ export class ShardLogReader {
   /**
    * `history` must cover the log up to `after` at least. The reader adds the later commands to it.
    */
-  constructor(logs: WatchedLogs, group: number, after: number, history: LogHistory) {
+  constructor(logs: WatchedLogs, group: number, after: number, history: LogChecksums) {
     this.history = history;
     this.#logs = logs;
     this.#group = group;

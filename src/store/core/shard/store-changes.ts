@@ -230,7 +230,7 @@ export class StoreChanges implements ChangeFeed {
   }
 }
 
-interface CommandRun {
+interface CommandSeries {
   readonly firstVersion: number;
   readonly commands: readonly Uint8Array[];
   readonly bytes: number;
@@ -249,7 +249,7 @@ const runBytes = 320;
  * Invariant: the cached commands have consecutive versions, from `after` + 1 on.
  */
 class RecentCommands {
-  #runs: CommandRun[] = [];
+  #runs: CommandSeries[] = [];
   #bytes = 0;
   /** All commands after this version are cached. */
   after: number;

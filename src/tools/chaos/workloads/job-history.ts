@@ -13,7 +13,7 @@ export interface PlannedJob {
   readonly dueMs: number;
 }
 
-interface JobRun {
+interface JobExecution {
   readonly kind: 'ran';
   readonly id: string;
   readonly attempts: number;
@@ -26,7 +26,7 @@ interface JobRun {
 }
 
 export type JobEntry =
-  | JobRun
+  | JobExecution
   /** Recorded before the transaction. */
   | { readonly kind: 'add'; readonly batch: string; readonly jobs: readonly PlannedJob[] }
   /** The answer to an add with the id of a job that waits. */
@@ -58,9 +58,14 @@ export function findInJobRuns(entries: readonly JobEntry[]): string[] {
   return [...ofRuns, ...doubled.map(({ id }) => `job ${id} was added again while it waited`)];
 }
 
-function problemOfRun(job: PlannedJob, run: JobRun, all: readonly JobRun[], settledMs = Infinity) {
+function problemOfRun(
+  job: PlannedJob,
+  run: JobExecution,
+  all: readonly JobExecution[],
+  settledMs = Infinity,
+) {
   const others = all.filter((other) => other !== run);
-  const isClaimedBy = ({ attempts, fails, workerMs }: JobRun) =>
+  const isClaimedBy = ({ attempts, fails, workerMs }: JobExecution) =>
     attempts < run.attempts && !fails && run.atMs < workerMs + jobPolicy.claimMs;
   if (run.body !== job.body) return 'ran with other data';
   if (run.wallMs < job.dueMs) return `ran ${job.dueMs - run.wallMs} ms early`;

@@ -13,7 +13,7 @@ import {
 } from '../../checker/index.ts';
 
 /** Begins a run of a callback. The result records the run's changes, before their commit. */
-type BeginRun = () => (changes: readonly KeyChange[]) => void;
+type BeginExecution = () => (changes: readonly KeyChange[]) => void;
 
 const shownCharactersMax = 24;
 /** Beside the errors of `isAbort`, these promise that nothing was written. */
@@ -38,7 +38,7 @@ export class KeyRecorder {
   }
 
   /** For a call whose callback may run again. Only its last run may take effect. */
-  async inRuns<T>(call: (beginRun: BeginRun) => Promise<T>): Promise<T> {
+  async inRuns<T>(call: (beginRun: BeginExecution) => Promise<T>): Promise<T> {
     const startMs = machineMs();
     let newest: string | null = null;
     const end = (kind: 'done' | 'refused'): void => {

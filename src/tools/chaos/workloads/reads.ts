@@ -59,13 +59,17 @@ export const storeReads = {
   getMany: atOnce,
   scan: byRange,
   snapshot: async (db: WorkloadKeys, wanted: WantedKeys, deps: ReadDeps) => {
-    await using snapshot = db.snapshot();
+    const snapshot = db.snapshot();
     const reader: KeysReader = {
       get: (key) => db.get(key, { snapshot }),
       getMany: (keys) => db.getMany(keys, { snapshot }),
       iterator: (range) => db.iterator({ ...range, snapshot }),
     };
-    return await readSomehow(reader, wanted, deps);
+    try {
+      return await readSomehow(reader, wanted, deps);
+    } finally {
+      await snapshot.close();
+    }
   },
 } as const;
 
@@ -115,12 +119,16 @@ async function byRange(
   deps: ReadDeps,
 ): Promise<FoundEntries> {
   const { random, pause } = deps;
-  await using pages = reader.iterator({ ...range, reverse: random.chance(0.3) });
+  const pages = reader.iterator({ ...range, reverse: random.chance(0.3) });
   const size = random.chance(0.5) ? 2 : 100;
   const entries = new Map<string, string>();
-  for (let page = await pages.nextv(size); page.length > 0; page = await pages.nextv(size)) {
-    for (const [key, value] of page) entries.set(key, value);
-    await pause();
+  try {
+    for (let page = await pages.nextv(size); page.length > 0; page = await pages.nextv(size)) {
+      for (const [key, value] of page) entries.set(key, value);
+      await pause();
+    }
+    return entries;
+  } finally {
+    await pages.close();
   }
-  return entries;
 }

@@ -3,9 +3,9 @@ import { inParallel, must, ThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import { machineMs } from '../../../runtime/io/index.ts';
 import {
+  type ClientEvent,
+  ClientRecorder,
   checkLinearizability,
-  type HistoryEvent,
-  HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
   mergedOperationsOf,
@@ -14,7 +14,7 @@ import { firstShards } from './first-shards.ts';
 import { type everyWrite, plainCalls, type RegisterCall } from './register-calls.ts';
 import { type AimedCalls, timed, type Workload, type WorkloadWorker } from './workload.ts';
 
-type RegisterEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;
+type RegisterEvent = ClientEvent<KeyValueInput, KeyValueOutput>;
 
 const registerCount = 6;
 /** Writes of unknown outcome stay open and slow the search, so keys are replaced periodically. */
@@ -114,7 +114,7 @@ export const writeRegisters: AimedCalls<unknown> = async (worker, aim) => {
 
 /** Returns a function that makes and records a call. It resolves with undefined for a failure. */
 function callerOf(worker: WorkloadWorker<RegisterEvent>, firstProcess: number) {
-  const recorder = new HistoryRecorder(() => machineMs() * 1e6, worker.record);
+  const recorder = new ClientRecorder(() => machineMs() * 1e6, worker.record);
   let process = firstProcess;
   return async ([input, perform]: RegisterCall): Promise<KeyValueOutput | undefined> => {
     const id = recorder.invoke(process, input);

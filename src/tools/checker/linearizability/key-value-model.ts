@@ -3,7 +3,7 @@
  * absent key; an append to one starts from the empty string. A state is the value of one key: by
  * locality (Herlihy and Wing 1990) a history is linearizable exactly when the part of each key is.
  */
-import type { RecordedOperation } from './history.ts';
+import type { RecordedOperation } from './client-history.ts';
 
 export type KeyValue = string | null;
 

@@ -1,6 +1,6 @@
 /** The commands `themis archive ...`, and the flags that `themis restore` has for archives. */
 
-import type { Command, CommandArgument } from '../common/command.ts';
+import type { CliArgument, CliCommand } from '../common/command.ts';
 import { command } from '../common/define-command.ts';
 import { engineFlags } from '../common/engine-flags.ts';
 import { exitCodes } from '../common/exit-codes.ts';
@@ -37,7 +37,7 @@ export const archiveRestoreFlags: readonly Flag[] = [
   { key: 'dryRun', kind: 'switch', description: 'say what an archive would change, and stop' },
 ];
 
-const archiveArgument: CommandArgument = {
+const archiveArgument: CliArgument = {
   name: 'archive',
   description: 'its folder, or s3://bucket/prefix',
 };
@@ -83,4 +83,4 @@ const verify = command('archive verify', async () => (await import('./run.ts')).
   ],
 });
 
-export const archiveCommands: readonly Command[] = [status, verify];
+export const archiveCommands: readonly CliCommand[] = [status, verify];

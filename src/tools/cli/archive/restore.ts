@@ -33,13 +33,13 @@ import {
   sourceOfStore,
   timeText,
 } from '../../../store/backup/index.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { keyOf } from '../common/key-argument.ts';
 import { endpointsOf } from '../common/with-store.ts';
 import { withArchive } from './run.ts';
 
 /** Also true for an archive that lost its descriptor, or if archive-only flags are given. */
-export function isArchiveRestore(context: CommandContext): boolean {
+export function isArchiveRestore(context: CliContext): boolean {
   const { words, settings, environment } = context;
   const [word = ''] = words;
   if (isUrl(word) || settings.text('at') !== null || settings.text('prefix') !== null) return true;
@@ -64,7 +64,7 @@ export interface RestoreRunner {
   into(work: RestoreWork, options: RestoreOptions, isLive: boolean): Promise<BackupReport>;
 }
 
-export function restoreArchive(context: CommandContext, run: RestoreRunner): Promise<Answer> {
+export function restoreArchive(context: CliContext, run: RestoreRunner): Promise<Answer> {
   const { settings } = context;
   const at = settings.text('at');
   const atMs = at === null ? null : parseTime(at);
@@ -103,7 +103,7 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
   });
 }
 
-function notedWait({ terminal, environment }: CommandContext): (ms: number) => Promise<void> {
+function notedWait({ terminal, environment }: CliContext): (ms: number) => Promise<void> {
   let isNoted = false;
   return (ms) => {
     const why = 'a replaced store has not closed the archive';
@@ -114,11 +114,7 @@ function notedWait({ terminal, environment }: CommandContext): (ms: number) => P
   };
 }
 
-function workFor(
-  context: CommandContext,
-  point: RestorePoint,
-  range: KeyRange | null,
-): RestoreWork {
+function workFor(context: CliContext, point: RestorePoint, range: KeyRange | null): RestoreWork {
   const { source, beforeFinish } = point;
   const own = range === null ? { beforeFinish } : { range };
   const isDryRun = context.settings.isOn('dryRun');
@@ -170,7 +166,7 @@ async function refuseForeign(point: RestorePoint, target: Themis, isNamed: boole
   throw new ThemisError('THEMIS_ARCHIVE_FOREIGN', message);
 }
 
-function rangeOfPrefix(context: CommandContext): KeyRange | null {
+function rangeOfPrefix(context: CliContext): KeyRange | null {
   const word = context.settings.text('prefix');
   if (word === null) return null;
   // An unset shell variable must not replace every key.

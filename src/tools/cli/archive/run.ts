@@ -17,7 +17,7 @@ import {
   timeText,
   wholeTimes,
 } from '../../../store/backup/index.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { startProgress } from '../text/progress.ts';
 import { type Pair, renderPairs } from '../text/table.ts';
@@ -25,7 +25,7 @@ import { ageMsOf, durationText } from '../text/units-text.ts';
 
 /** Opens the archive that the command names. */
 export async function withArchive<T>(
-  context: CommandContext,
+  context: CliContext,
   use: (archive: ArchiveObjects) => Promise<T>,
 ): Promise<T> {
   const { words, settings, signal } = context;
@@ -38,14 +38,14 @@ export async function withArchive<T>(
 }
 
 /** A check need not wait for a replaced store: if that still runs, the next check fails. */
-async function chosenBranch({ settings }: CommandContext, whole: ArchiveObjects) {
+async function chosenBranch({ settings }: CliContext, whole: ArchiveObjects) {
   const all = await readBranches(whole);
   const name = settings.text('branch') ?? undefined;
   const chosen = chooseBranch(all, { atMs: null, name, nowMs: afterSilence });
   return { ...chosen, others: all.filter((one) => one !== chosen && hasData(one)) };
 }
 
-export function status(context: CommandContext): Promise<Answer> {
+export function status(context: CliContext): Promise<Answer> {
   const ageMsMax = maxAgeOf(context);
   return withArchive(context, async (whole) => {
     const { location, isEncrypted } = whole;
@@ -93,7 +93,7 @@ export function status(context: CommandContext): Promise<Answer> {
 }
 
 /** Throws THEMIS_USAGE. */
-function maxAgeOf({ settings }: CommandContext): number {
+function maxAgeOf({ settings }: CliContext): number {
   const text = settings.text('maxAge');
   const ms = text === null ? Number.POSITIVE_INFINITY : ageMsOf(text);
   if (ms !== null) return ms;
@@ -118,7 +118,7 @@ function gapsBetween(times: readonly TimeSpan[]): TimeSpan[] {
   return gaps;
 }
 
-export function verify(context: CommandContext): Promise<Answer> {
+export function verify(context: CliContext): Promise<Answer> {
   const { terminal, environment } = context;
   return withArchive(context, async (whole) => {
     const { archive } = await chosenBranch(context, whole);

@@ -1,6 +1,6 @@
 /** `themis backup`, `restore`, `export` and `import` as data. */
 import { archiveRestoreFlags } from '../archive/commands.ts';
-import type { Command, CommandArgument } from '../common/command.ts';
+import type { CliArgument, CliCommand } from '../common/command.ts';
 import { dataCommand, storeCommand } from '../common/define-command.ts';
 import type { Flag } from '../common/flag.ts';
 import { keyEncodingFlag, rangeFlags } from '../common/shared-flags.ts';
@@ -24,7 +24,7 @@ const resume: Flag = {
   description: 'skip the lines that an interrupted import has stored',
 };
 
-const backupArgument: CommandArgument = { name: 'backup', description: 'the folder of the backup' };
+const backupArgument: CliArgument = { name: 'backup', description: 'the folder of the backup' };
 
 const backup = storeCommand('backup', async () => (await import('./run.ts')).backup, {
   summary: 'copy a store as it is at one point in time',
@@ -93,4 +93,9 @@ const importEntries = dataCommand('import', async () => (await import('./import.
   ],
 });
 
-export const backupCommands: readonly Command[] = [backup, restore, exportEntries, importEntries];
+export const backupCommands: readonly CliCommand[] = [
+  backup,
+  restore,
+  exportEntries,
+  importEntries,
+];

@@ -8,11 +8,11 @@ import {
   lostRangeText,
 } from '../../../store/backup/index.ts';
 import { decisionAt, inspectFolder } from '../../../store/core/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { endpointsOf, storeFolder } from '../common/with-store.ts';
 
 /** The folder of `--dir` if it belongs to a node, with a warning to the user; otherwise null. */
-export function stoppedNodeOf(context: CommandContext): string | null {
+export function stoppedNodeOf(context: CliContext): string | null {
   if (endpointsOf(context) !== null) return null;
   const folder = storeFolder(context);
   const found = inspectFolder(context.environment.fileSystem, folder);
@@ -23,10 +23,7 @@ export function stoppedNodeOf(context: CommandContext): string | null {
 }
 
 /** With `--skip-lost`, a listener that names each value and range that is left out. */
-export function lostListener({
-  settings,
-  terminal,
-}: CommandContext): Pick<BackupOptions, 'onLost'> {
+export function lostListener({ settings, terminal }: CliContext): Pick<BackupOptions, 'onLost'> {
   if (!settings.isOn('skipLost')) return {};
   const onLost = (key: Buffer, range?: LostKeyRange): void => {
     const keys = range && `keys ${lostRangeText({ from: range.gte, to: range.lt ?? null })}`;

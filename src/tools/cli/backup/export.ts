@@ -17,13 +17,13 @@ import {
   withoutLostRanges,
 } from '../../../store/backup/index.ts';
 import { refuseHalfRestored, unfinishedRestore } from '../../../store/contract/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { rangeOf } from '../common/key-range.ts';
 import { asBytes, readStore, throwIfAborted } from '../common/with-store.ts';
 import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.ts';
 import { type EntryMarks, entryText, exportHeader } from './entry-line.ts';
 
-export async function run(context: CommandContext): Promise<void> {
+export async function run(context: CliContext): Promise<void> {
   const range = userRange(rangeOf(context));
   const write = (store: CopiedStore) => exportRange(context, store, range);
   const node = stoppedNodeOf(context);
@@ -46,7 +46,7 @@ export async function run(context: CommandContext): Promise<void> {
 
 /** Reads one snapshot. It takes another after an outage only while it has written nothing. */
 async function exportRange(
-  context: CommandContext,
+  context: CliContext,
   store: CopiedStore,
   range: KeyRange,
 ): Promise<void> {
@@ -98,7 +98,7 @@ async function exportRange(
 
 /** Writes a large value in parts, one per line. */
 async function writeLarge(
-  { terminal, signal }: CommandContext,
+  { terminal, signal }: CliContext,
   key: Uint8Array,
   chunks: AsyncIterable<Uint8Array>,
   expiresMs: number | undefined,

@@ -16,7 +16,7 @@ import {
 import { limits } from '../../../runtime/config/index.ts';
 import { type OutageDeps, repeated } from '../../../store/backup/index.ts';
 import { inFittingBatches } from '../../../store/writes/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { fileSource, stdinSource } from '../common/value-source.ts';
 import { asBytes, throwIfAborted, withStore } from '../common/with-store.ts';
 import { type EntryLine, parseEntryLine, wrong } from './entry-line.ts';
@@ -33,7 +33,7 @@ const writesPerRecord = 8;
 
 type ImportedEntry = Extract<EntryLine, { kind: 'entry' }>;
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const { words, terminal, settings } = context;
   const needed = 'lines are needed: name a file, or pipe them in';
   const [file] = words;
@@ -62,11 +62,7 @@ class Importer {
   readonly #outages: OutageDeps;
   readonly #signal: AbortSignal;
 
-  constructor(
-    store: Themis,
-    lines: AsyncGenerator<TextLine>,
-    { environment, signal }: CommandContext,
-  ) {
+  constructor(store: Themis, lines: AsyncGenerator<TextLine>, { environment, signal }: CliContext) {
     const { clock, timers } = environment;
     this.#outages = { clock, timers, check: () => throwIfAborted(signal) };
     this.#signal = signal;

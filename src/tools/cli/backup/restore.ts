@@ -6,12 +6,12 @@ import { archiveOptionNames } from '../../../runtime/config/index.ts';
 import { giveToOwner } from '../../../runtime/io/index.ts';
 import type { BackupReport } from '../../../store/backup/index.ts';
 import { isArchiveRestore, type RestoreWork, restoreArchive } from '../archive/restore.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { engineOptions } from '../common/engine-flags.ts';
 import { endpointsOf, storeFolder, withStore } from '../common/with-store.ts';
 import { copied } from './run.ts';
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   if (isArchiveRestore(context)) {
     return restoreArchive(context, {
       shown: (work) => copied(context, 'Restore', work),
@@ -33,7 +33,7 @@ export async function run(context: CommandContext): Promise<Answer> {
 
 /** `isLive`: the folder of `--dir` has a store, which is opened; otherwise it is created. */
 async function restoreInto(
-  given: CommandContext,
+  given: CliContext,
   work: RestoreWork,
   options: RestoreOptions,
   isLive: boolean,
@@ -50,7 +50,7 @@ async function restoreInto(
 }
 
 /** A new store gets its archive at a later open; here the key file belongs to the source. */
-function withoutOwnArchive(context: CommandContext, isLive: boolean): CommandContext {
+function withoutOwnArchive(context: CliContext, isLive: boolean): CliContext {
   const { settings } = context;
   if (isLive && settings.source('archive') !== null) return context;
   if (

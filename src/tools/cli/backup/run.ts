@@ -8,13 +8,13 @@ import {
   type ReplayListener,
   refuseUrl,
 } from '../../../store/backup/index.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { readStore } from '../common/with-store.ts';
 import { durationText } from '../text/units-text.ts';
 import { startCopyDisplay } from './copy-display.ts';
 import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.ts';
 
-export async function backup(context: CommandContext): Promise<Answer> {
+export async function backup(context: CliContext): Promise<Answer> {
   const [backup = ''] = context.words;
   refuseUrl(backup);
   const folder = absolute(context, backup);
@@ -29,7 +29,7 @@ export async function backup(context: CommandContext): Promise<Answer> {
 
 /** Shows progress while `work` runs, and returns its report with the whole duration. */
 export async function copied(
-  context: CommandContext,
+  context: CliContext,
   verb: string,
   work: (options: BackupOptions, onReplay: ReplayListener) => Promise<BackupReport>,
 ): Promise<Answer> {
@@ -49,10 +49,7 @@ export async function copied(
   }
 }
 
-function sentence(
-  { terminal }: CommandContext,
-  report: BackupReport & { expired?: number },
-): string {
+function sentence({ terminal }: CliContext, report: BackupReport & { expired?: number }): string {
   const { folder, entries, written, deleted, expired = 0, durationMs } = report;
   const gone = deleted === 0 ? '' : `, ${countText(deleted)} deleted`;
   const lapsed = expired === 0 ? '' : `, ${countText(expired)} of them expired`;

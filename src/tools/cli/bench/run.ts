@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { codeOf, ThemisError, usageError } from '../../../runtime/base/index.ts';
 import { packageFolder } from '../../../runtime/io/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { type ExitCode, exitCodes } from '../common/exit-codes.ts';
 import { settingWords } from '../common/settings.ts';
 import { type OverviewRow, overviewText } from './overview-text.ts';
@@ -27,7 +27,7 @@ interface BenchReport {
 
 const entry = pathToFileURL(join(packageFolder, 'dist', 'bundle', 'bench', 'main.cjs'));
 
-export async function run(context: CommandContext): Promise<ExitCode> {
+export async function run(context: CliContext): Promise<ExitCode> {
   const { parseBenchArguments, runBench, renderReport } = await load();
   const { terminal } = context;
   const { options } = parseBenchArguments(benchWords(context));
@@ -47,9 +47,7 @@ export async function run(context: CommandContext): Promise<ExitCode> {
 }
 
 /** The suite and the given flags, as arguments for the benchmarks' own command line. */
-export function benchWords(
-  context: Pick<CommandContext, 'command' | 'settings' | 'words'>,
-): string[] {
+export function benchWords(context: Pick<CliContext, 'command' | 'settings' | 'words'>): string[] {
   const { command, settings } = context;
   const words = [context.words[0] ?? 'overview'];
   const dir = settings.text('dir');

@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { certificatesIn, identityOf } from '../../../network/security/index.ts';
 import { decodeFileText, must, usageError } from '../../../runtime/base/index.ts';
 import type { FileSystem } from '../../../runtime/io/index.ts';
-import { absolute, type CommandContext } from '../common/command.ts';
+import { absolute, type CliContext } from '../common/command.ts';
 import { readWholeFile } from '../common/read-file.ts';
 import { writeText } from '../object/target-file.ts';
 
 export const revokedHeader =
   '# Serial numbers of certificates that are refused, one a line, in hexadecimal.\n';
 
-export function certsFolder(context: CommandContext): string {
+export function certsFolder(context: CliContext): string {
   const { settings, terminal } = context;
   const folder = absolute(context, must(settings.text('certs'), '--certs has a default'));
   if (settings.source('dir') === 'flag' && settings.source('certs') === 'default') {
@@ -21,11 +21,7 @@ export function certsFolder(context: CommandContext): string {
 }
 
 /** Throws THEMIS_USAGE if one of the files exists and `--overwrite` was not given. */
-export function checkAbsent(
-  context: CommandContext,
-  folder: string,
-  names: readonly string[],
-): void {
+export function checkAbsent(context: CliContext, folder: string, names: readonly string[]): void {
   const paths = names.map((name) => join(folder, name));
   const taken = paths.find((path) => context.environment.fileSystem.stat(path) !== null);
   if (taken === undefined || context.settings.isOn('overwrite')) return;
@@ -63,7 +59,7 @@ export const holderFiles = ['node.crt', 'client.crt', 'tls.crt'];
 
 /** The cluster of `--cluster`, or else that of the first certificate in the folders. */
 export function clusterOf(
-  { settings, environment }: CommandContext,
+  { settings, environment }: CliContext,
   folders: readonly string[],
 ): string {
   const given = must(settings.text('cluster'), '--cluster has a default');

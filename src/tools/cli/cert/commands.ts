@@ -1,7 +1,7 @@
 /** The commands `themis cert ...` as data. */
 
 import { roles } from '../../../network/security/index.ts';
-import type { Command } from '../common/command.ts';
+import type { CliCommand } from '../common/command.ts';
 import { command } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import type { Flag } from '../common/flag.ts';
@@ -135,4 +135,4 @@ const show = command('cert show', async () => (await import('./show.ts')).run, {
   exits: [exitCodes.unhealthy],
 });
 
-export const certCommands: readonly Command[] = [init, issue, revoke, show];
+export const certCommands: readonly CliCommand[] = [init, issue, revoke, show];

@@ -25,7 +25,7 @@ import {
 } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import { type FileSystem, SystemError } from '../../../runtime/io/index.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import {
   certsFolder,
   checkAbsent,
@@ -42,7 +42,7 @@ import { readAuthority } from './read-authority.ts';
 const nodes = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 const clientName = 'admin';
 
-export async function init(context: CommandContext): Promise<Answer> {
+export async function init(context: CliContext): Promise<Answer> {
   const { fileSystem } = context.environment;
   const folder = certsFolder(context);
   const cluster = must(context.settings.text('cluster'), '--cluster has a default');
@@ -66,7 +66,7 @@ export async function init(context: CommandContext): Promise<Answer> {
 /** Maximum nodes that one certificate may name. */
 const numbersMax = 100;
 
-export async function issue(context: CommandContext): Promise<Answer> {
+export async function issue(context: CliContext): Promise<Answer> {
   const { settings, environment } = context;
   const { fileSystem } = environment;
   const source = certsFolder(context);
@@ -87,7 +87,7 @@ export async function issue(context: CommandContext): Promise<Answer> {
   return { value: { folder, files: names }, text: `Wrote ${names.join(', ')} to ${folder}.` };
 }
 
-function identityIn({ words, settings }: CommandContext, cluster: string): CertificateIdentity {
+function identityIn({ words, settings }: CliContext, cluster: string): CertificateIdentity {
   const [kind, name = ''] = words;
   const confining = settings.text('sublevel');
   if (kind === 'node') {
@@ -134,7 +134,7 @@ function sublevelsIn(text: string, fallback: readonly Role[]): Map<string, Set<R
 
 /** A renewal that omits `--sublevel` must not give the client all keys. */
 function checkStaysConfined(
-  { environment, settings }: CommandContext,
+  { environment, settings }: CliContext,
   folder: string,
   identity: CertificateIdentity,
 ): void {
@@ -177,7 +177,7 @@ const backdateMs = 5 * 60 * 1000;
 const authorityDays = 397;
 const hostPattern = /^(?=.{1,253}$)(?:\*\.)?[a-z0-9-]{1,63}(?:\.[a-z0-9-]{1,63})*$/i;
 
-function issueAuthority(context: CommandContext, cluster: string): Issued {
+function issueAuthority(context: CliContext, cluster: string): Issued {
   const nowMs = context.environment.clock.wallMs();
   const endMs = nowMs + authorityDays * dayMs;
   const name = `Themis CA of ${cluster}`;
@@ -188,7 +188,7 @@ function issueAuthority(context: CommandContext, cluster: string): Issued {
 
 /** Throws THEMIS_USAGE for an identity that no peer would accept. */
 function issueFor(
-  context: CommandContext,
+  context: CliContext,
   identity: CertificateIdentity,
   authority: Issued,
   folder: string,
@@ -220,7 +220,7 @@ function filesOf({ kind }: CertificateIdentity, issued: Issued): Readonly<Record
 
 /** Loads the folder as it would be with `written`, so that no unusable files are written. */
 async function checkUsable(
-  { environment }: CommandContext,
+  { environment }: CliContext,
   path: string,
   kind: CertificateIdentity['kind'],
   written: Readonly<Record<string, string>>,
@@ -241,7 +241,7 @@ async function checkUsable(
 }
 
 /** The hosts of `--hosts`, or else those of the certificate that is replaced. */
-function hostsOf({ environment, settings }: CommandContext, folder: string): string[] {
+function hostsOf({ environment, settings }: CliContext, folder: string): string[] {
   const given = hostsIn(must(settings.text('hosts'), '--hosts has a default'));
   if (settings.source('hosts') !== 'default') return given;
   const former = formerCertificate(environment.fileSystem, join(folder, 'node.crt'));

@@ -3,7 +3,7 @@ import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { join } from 'node:path';
 import { Authorities, endOf, isRoot } from '../../../network/security/index.ts';
 import { ThemisError, usageError } from '../../../runtime/base/index.ts';
-import { absolute, type CommandContext } from '../common/command.ts';
+import { absolute, type CliContext } from '../common/command.ts';
 import { readText } from './certificate-files.ts';
 import type { Issued } from './issue-certificate.ts';
 
@@ -13,7 +13,7 @@ export interface IssuingAuthority extends Issued {
 }
 
 /** Throws THEMIS_USAGE for a missing file, and THEMIS_CERTIFICATE_INVALID for an unusable one. */
-export function readAuthority(context: CommandContext, folder: string): IssuingAuthority {
+export function readAuthority(context: CliContext, folder: string): IssuingAuthority {
   const [path, keyPath] = [join(folder, 'ca.crt'), join(folder, 'ca.key')];
   const advice = '"themis cert init" makes a CA';
   const authorities = new Authorities({ path, text: required(context, path, advice) });
@@ -32,7 +32,7 @@ export function readAuthority(context: CommandContext, folder: string): IssuingA
   };
 }
 
-function keyIn(context: CommandContext, path: string, key: string): KeyObject {
+function keyIn(context: CliContext, path: string, key: string): KeyObject {
   const file = context.settings.text('passphraseFile');
   const isEncrypted = key.includes('ENCRYPTED');
   if (isEncrypted !== (file !== null)) {
@@ -50,7 +50,7 @@ function keyIn(context: CommandContext, path: string, key: string): KeyObject {
   }
 }
 
-function required({ environment }: CommandContext, path: string, advice: string): string {
+function required({ environment }: CliContext, path: string, advice: string): string {
   const text = readText(environment.fileSystem, path);
   if (text !== null) return text;
   throw usageError(`${path} is missing; ${advice}`);

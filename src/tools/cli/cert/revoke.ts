@@ -11,7 +11,7 @@ import {
 } from '../../../network/security/index.ts';
 import { messageOf, ThemisError, usageError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { writeText } from '../object/target-file.ts';
 import {
   certsFolder,
@@ -21,7 +21,7 @@ import {
   withLines,
 } from './certificate-files.ts';
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const [word = ''] = context.words;
   const { fileSystem } = context.environment;
   const folder = certsFolder(context);
@@ -55,7 +55,7 @@ interface Revoked {
   readonly authorities: readonly X509Certificate[];
 }
 
-function revokedBy(context: CommandContext, folder: string, word: string): Revoked {
+function revokedBy(context: CliContext, folder: string, word: string): Revoked {
   const text = readText(context.environment.fileSystem, absolute(context, word));
   if (text === null) {
     const serial = word.toUpperCase();
@@ -107,7 +107,7 @@ function parsed(word: string, text: string): X509Certificate {
 }
 
 /** The certificates in `text` and in the folder. A broken file must not prevent a revocation. */
-function othersOf(context: CommandContext, folder: string, text: string): X509Certificate[] {
+function othersOf(context: CliContext, folder: string, text: string): X509Certificate[] {
   const paths = ['ca.crt', ...holderFiles].map((name) => join(folder, name));
   const reads = paths.map((path) => () => readText(context.environment.fileSystem, path) ?? '');
   return [() => text, ...reads].flatMap(certificatesOf);

@@ -7,7 +7,7 @@ import {
 } from '../../../network/security/index.ts';
 import { isThemisError, usageError } from '../../../runtime/base/index.ts';
 import { backgroundFilesOver } from '../../../runtime/io/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { renderTable } from '../text/table.ts';
 import { certsFolder } from './certificate-files.ts';
@@ -28,7 +28,7 @@ interface ShownCertificate {
 
 const otherKinds = { node: 'client', client: 'node', any: 'any' } as const;
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const path = certsFolder(context);
   const has = (stem: string): boolean =>
     context.environment.fileSystem.stat(join(path, `${stem}.crt`)) !== null;
@@ -47,7 +47,7 @@ export async function run(context: CommandContext): Promise<Answer> {
 }
 
 async function inspect(
-  { environment }: CommandContext,
+  { environment }: CliContext,
   path: string,
   kind: HolderKind,
   file: string,

@@ -11,7 +11,7 @@ import {
   type WorkloadName,
   workloadNames,
 } from '../../chaos/index.ts';
-import { absolute, type CommandContext } from '../common/command.ts';
+import { absolute, type CliContext } from '../common/command.ts';
 import { didYouMean } from '../common/suggestion.ts';
 import { kindOfFolder } from '../common/with-store.ts';
 
@@ -21,7 +21,7 @@ const seedsMax = 1_000_000;
  * The scenarios to play; null for the cluster of `--endpoints`. A scenario on the command line wins
  * over endpoints in the environment. Throws THEMIS_USAGE.
  */
-export function scenariosOf({ words, settings }: CommandContext): readonly ListedScenario[] | null {
+export function scenariosOf({ words, settings }: CliContext): readonly ListedScenario[] | null {
   const [name] = words;
   const isAll = settings.isOn('all');
   const isGiven = (key: string): boolean => settings.source(key) === 'flag';
@@ -56,7 +56,7 @@ export function scenariosOf({ words, settings }: CommandContext): readonly Liste
   return [scenario];
 }
 
-export function settingsOfRun(context: CommandContext, usualSeconds: number): ChaosSettings {
+export function settingsOfRun(context: CliContext, usualSeconds: number): ChaosSettings {
   const { settings, environment } = context;
   // Only the flag counts: THEMIS_DIR in the environment names a store.
   const parent = settings.source('dir') === 'flag' ? settings.text('dir') : null;
@@ -72,7 +72,7 @@ export function settingsOfRun(context: CommandContext, usualSeconds: number): Ch
 }
 
 /** The command line of the release in `--from`. */
-export function releaseOf(context: CommandContext): ThemisProgram | null {
+export function releaseOf(context: CliContext): ThemisProgram | null {
   const { settings, environment } = context;
   const folder = settings.text('from');
   if (folder === null) return null;

@@ -1,6 +1,6 @@
 /** The commands `themis chaos`, as data. */
 
-import type { Command } from '../common/command.ts';
+import type { CliCommand } from '../common/command.ts';
 import { command } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import type { Flag } from '../common/flag.ts';
@@ -105,4 +105,4 @@ const client = command('chaos-client', async () => (await import('./run.ts')).ru
   isHidden: true,
 });
 
-export const chaosCommands: readonly Command[] = [list, run, client];
+export const chaosCommands: readonly CliCommand[] = [list, run, client];

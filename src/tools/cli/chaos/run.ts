@@ -22,7 +22,7 @@ import {
   worstOf,
 } from '../../chaos/index.ts';
 import { certificatesOf } from '../common/certificates-of.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { openTarget, writeText } from '../object/target-file.ts';
 import type { Style } from '../text/style.ts';
@@ -42,7 +42,7 @@ const exits = {
   failed: exitCodes.unhealthy,
 };
 
-export async function list({ terminal }: CommandContext): Promise<Answer> {
+export async function list({ terminal }: CliContext): Promise<Answer> {
   const value = chaosScenarios.map(({ name, summary, isSmooth = false }) => {
     return { name, summary, putsMayFail: !isSmooth };
   });
@@ -52,7 +52,7 @@ export async function list({ terminal }: CommandContext): Promise<Answer> {
   return { value, text: renderPairs(pairs, terminal.columns) };
 }
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   if (isWindows) throw usageError('chaos needs the signals of Linux or macOS');
   try {
     return await runAll(context);
@@ -62,7 +62,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   }
 }
 
-async function runAll(context: CommandContext): Promise<Answer> {
+async function runAll(context: CliContext): Promise<Answer> {
   const { settings, terminal, environment, signal, isJson } = context;
   const scenarios = scenariosOf(context);
   const chosen = settingsOfRun(context, scenarios === null ? endpointsSeconds : scenarioSeconds);
@@ -127,7 +127,7 @@ function answerOfAll(
   return { value, text: parts.join('\n'), exitCode: exits[verdict] };
 }
 
-export function runClient({ words, environment, terminal }: CommandContext): Promise<void> {
+export function runClient({ words, environment, terminal }: CliContext): Promise<void> {
   environment.exitOnSignal();
   return runChaosClient(JSON.parse(words[0] ?? ''), {
     ...environment,
@@ -137,7 +137,7 @@ export function runClient({ words, environment, terminal }: CommandContext): Pro
 }
 
 /** Checked before the runs, so that no result is lost. Keeps an existing page. */
-function checkWritable({ environment: { fileSystem } }: CommandContext, page: string): void {
+function checkWritable({ environment: { fileSystem } }: CliContext, page: string): void {
   try {
     const kind = fileSystem.stat(page)?.kind ?? 'file';
     if (kind !== 'file') throw usageError('it is no regular file');

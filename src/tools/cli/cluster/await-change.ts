@@ -4,7 +4,7 @@ import { isThemisError, ThemisError, untilAborted } from '../../../runtime/base/
 import { isOutage, keepAlivePause, keepProcessAlive } from '../../../runtime/io/index.ts';
 import type { GroupHealth, Health } from '../../../store/contract/index.ts';
 import { judge, named } from '../../../store/health/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { startLoggedProgress } from '../text/progress.ts';
 import { readReport } from './read.ts';
@@ -14,7 +14,7 @@ type ShardChange = Extract<ClusterChange, { kind: 'split' | 'move' }>;
 export const pollMs = 500;
 
 /** Outlasts outages. Throws THEMIS_ABORTED at the signal, which does not stop the change. */
-export async function awaitChange(context: CommandContext, change: ShardChange): Promise<Answer> {
+export async function awaitChange(context: CliContext, change: ShardChange): Promise<Answer> {
   const { nodes } = await follow(context, change).catch((error: unknown) => {
     if (!isThemisError(error)) throw error;
     const why = error.code === 'THEMIS_ABORTED' ? 'Interrupted.' : error.message;
@@ -34,7 +34,7 @@ export async function awaitChange(context: CommandContext, change: ShardChange):
   return { ...answer, text, exitCode: exitCodes.failure };
 }
 
-async function follow(context: CommandContext, change: ShardChange): Promise<GroupHealth> {
+async function follow(context: CliContext, change: ShardChange): Promise<GroupHealth> {
   const { terminal, signal } = context;
   const { clock, timers } = context.environment;
   const label = change.kind === 'split' ? 'Splitting' : 'Moving';
@@ -58,7 +58,7 @@ async function follow(context: CommandContext, change: ShardChange): Promise<Gro
   }
 }
 
-async function healthUnlessDown(context: CommandContext): Promise<Health | null> {
+async function healthUnlessDown(context: CliContext): Promise<Health | null> {
   try {
     return judge((await readReport(context)).report);
   } catch (error) {

@@ -13,7 +13,7 @@ import {
 import { limits } from '../../../runtime/config/index.ts';
 import { pause } from '../../../runtime/io/index.ts';
 import { judge } from '../../../store/health/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { throwIfAborted } from '../common/with-store.ts';
 import { callNode, unlistedOf, withDirectChannels } from './direct-channels.ts';
 import { firstAnswer, withCluster } from './read.ts';
@@ -22,12 +22,12 @@ import { firstAnswer, withCluster } from './read.ts';
  * Tries the nodes in turn, since only the leader of the metadata shard accepts changes. Retries
  * while there is no leader, as after a restart.
  */
-export function changeCluster(context: CommandContext, change: ClusterChange): Promise<void> {
+export function changeCluster(context: CliContext, change: ClusterChange): Promise<void> {
   return withChange(context, (reached, requests) => changeAt(context, reached, change, requests));
 }
 
 function withChange<T>(
-  context: CommandContext,
+  context: CliContext,
   use: (reached: ReachedCluster, requests: ChangeRequests) => Promise<T>,
 ): Promise<T> {
   const requests = new ChangeRequests(context.signal);
@@ -41,11 +41,7 @@ function recordOf({ cluster }: ReachedCluster, node: number): NodeRecord {
 }
 
 /** Returns the incarnation that has ended. */
-export function fenceNode(
-  context: CommandContext,
-  node: number,
-  isDryRun: boolean,
-): Promise<number> {
+export function fenceNode(context: CliContext, node: number, isDryRun: boolean): Promise<number> {
   return withChange(context, async (reached, requests) => {
     const record = recordOf(reached, node);
     const incarnation = record.incarnation - (record.isFenced ? 1 : 0);
@@ -59,7 +55,7 @@ export function fenceNode(
 }
 
 async function changeAt(
-  { environment: { clock, timers }, signal }: CommandContext,
+  { environment: { clock, timers }, signal }: CliContext,
   reached: ReachedCluster,
   change: ClusterChange,
   requests: ChangeRequests,
@@ -127,7 +123,7 @@ function isRefusal({ code, cause, hints }: ThemisError): boolean {
 }
 
 /** The node answers when it has transferred all its leaderships. */
-export function drainNode(context: CommandContext, node: number): Promise<void> {
+export function drainNode(context: CliContext, node: number): Promise<void> {
   return withChange(context, async (reached, requests) => {
     const record = recordOf(reached, node);
     await callNode(reached, record, (channel) => {

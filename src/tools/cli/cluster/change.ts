@@ -1,12 +1,12 @@
 /** The commands that change nodes, shards or replicas. The nodes carry them out. */
 import { isThemisError, ThemisError, usageError } from '../../../runtime/base/index.ts';
 import { judge } from '../../../store/health/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { awaitChange } from './await-change.ts';
 import { changeCluster, drainNode, fenceNode } from './change-requests.ts';
 import { readReport } from './read.ts';
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const { command, words } = context;
   const [first = 0, from = 0, to = 0] = words.map((word, i) => {
     const number = /^\d{1,5}$/.test(word) ? Number(word) : 0;
@@ -40,7 +40,7 @@ export async function run(context: CommandContext): Promise<Answer> {
 }
 
 /** A warning if the cluster has failed: the directory accepts a split that cannot run yet. */
-async function splitWarning(context: CommandContext): Promise<string> {
+async function splitWarning(context: CliContext): Promise<string> {
   try {
     const { verdict, sentence } = judge((await readReport(context)).report);
     return verdict === 'failed' ? ` That may have to wait: ${sentence}` : '';
@@ -51,7 +51,7 @@ async function splitWarning(context: CommandContext): Promise<string> {
   }
 }
 
-export async function drain(context: CommandContext, node: number): Promise<Answer> {
+export async function drain(context: CliContext, node: number): Promise<Answer> {
   await drainNode(context, node);
   const { report } = await readReport(context).catch((error: unknown) => {
     if (!isThemisError(error, 'THEMIS_ABORTED')) throw error;
@@ -66,7 +66,7 @@ export async function drain(context: CommandContext, node: number): Promise<Answ
   return { value: { kind: 'drain', node, whyNotStop }, isLine: true, text: `${state} ${advice}` };
 }
 
-async function fence(context: CommandContext, node: number): Promise<Answer> {
+async function fence(context: CliContext, node: number): Promise<Answer> {
   const isDryRun = context.settings.isOn('dryRun');
   const incarnation = await fenceNode(context, node, isDryRun);
   const text = isDryRun

@@ -1,7 +1,7 @@
 /** The commands `themis cluster ...` as data. */
 
 import { eventLevels } from '../../../runtime/base/index.ts';
-import type { Command, CommandArgument } from '../common/command.ts';
+import type { CliArgument, CliCommand } from '../common/command.ts';
 import { command, type Declared, storeCommand } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { connectionFlags } from '../common/shared-flags.ts';
@@ -62,13 +62,13 @@ const events = storeCommand('cluster events', async () => (await import('./event
   isOfNode: true,
 });
 
-const nodeArgument: CommandArgument = {
+const nodeArgument: CliArgument = {
   name: 'node',
   description: 'the number of the node (see themis cluster status)',
 };
 
 /** A change that the leader of the metadata shard records and all nodes carry out. */
-function change(path: string, { flags = [], ...declared }: Declared): Command {
+function change(path: string, { flags = [], ...declared }: Declared): CliCommand {
   const load = async () => (await import('./change.ts')).run;
   return command(path, load, {
     ...declared,
@@ -234,7 +234,7 @@ const recover = command('cluster recover', async () => (await import('./recover.
   exits: [exitCodes.unhealthy],
 });
 
-export const clusterCommands: readonly Command[] = [
+export const clusterCommands: readonly CliCommand[] = [
   status,
   events,
   leave,

@@ -3,14 +3,14 @@ import { storeOf } from '../../../api/database/index.ts';
 import { untilAborted, usageError } from '../../../runtime/base/index.ts';
 import type { ShardComparison } from '../../../store/contract/index.ts';
 import { differenceText } from '../../../store/health/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { encodeBytes } from '../common/encoding.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { withStore } from '../common/with-store.ts';
 import { renderTable } from '../text/table.ts';
 import { compareAtNodes } from './read.ts';
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const [word] = context.words;
   if (word !== undefined && !/^\d{1,5}$/.test(word)) {
     throw usageError(`<shard> is a number from 0 on, not "${word}"`);

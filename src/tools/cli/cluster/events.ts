@@ -5,13 +5,13 @@ import {
   type ThemisEvent,
   usageError,
 } from '../../../runtime/base/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { queryStore } from '../common/with-store.ts';
 import { renderTable } from '../text/table.ts';
 import { ageMsOf } from '../text/units-text.ts';
 import { withObserver } from './read.ts';
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const { settings, terminal } = context;
   const limit = settings.number('limit') ?? Number.MAX_SAFE_INTEGER - 1;
   const query = {
@@ -34,7 +34,7 @@ export async function run(context: CommandContext): Promise<Answer> {
 }
 
 /** Throws THEMIS_USAGE. */
-function sinceOf({ settings, environment }: CommandContext): number | undefined {
+function sinceOf({ settings, environment }: CliContext): number | undefined {
   const text = settings.text('since');
   if (text === null) return undefined;
   const ageMs = ageMsOf(text);

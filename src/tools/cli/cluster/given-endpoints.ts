@@ -5,7 +5,7 @@ import { clusterAt, type KnownCluster, type RpcClient } from '../../../network/r
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import { runTimers, within } from '../../../runtime/io/index.ts';
-import { absolute, type CommandContext } from '../common/command.ts';
+import { absolute, type CliContext } from '../common/command.ts';
 import { membershipIn, settingsPath } from '../node/last-settings.ts';
 
 interface EndpointAnswer {
@@ -18,7 +18,7 @@ interface EndpointAnswer {
  * view of the first in the list that did. Throws as `noAnswer`, and THEMIS_CLUSTER_FOREIGN.
  */
 export async function findCluster(
-  context: CommandContext,
+  context: CliContext,
   client: RpcClient,
   endpoints: readonly string[],
 ): Promise<KnownCluster> {
@@ -50,7 +50,7 @@ export async function findCluster(
 }
 
 /** Checks the address saved in the folder of `--dir`: another node may be using it by now. */
-function requireOfFolder(context: CommandContext, { address, cluster }: EndpointAnswer): void {
+function requireOfFolder(context: CliContext, { address, cluster }: EndpointAnswer): void {
   const { settings, environment } = context;
   const folder = absolute(context, settings.text('dir') ?? '');
   if (settings.place('endpoints') !== settingsPath(folder)) return;

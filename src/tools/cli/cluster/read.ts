@@ -20,12 +20,12 @@ import {
 import { backgroundFilesOver } from '../../../runtime/io/index.ts';
 import type { ClusterReport, ShardComparison } from '../../../store/contract/index.ts';
 import { certificatesOf } from '../common/certificates-of.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { findCluster } from './given-endpoints.ts';
 
 /** Throws as `noAnswer` when none of the endpoints answers. */
 export async function withCluster<T>(
-  context: CommandContext,
+  context: CliContext,
   use: (reached: ReachedCluster) => Promise<T>,
 ): Promise<T> {
   const { clock, timers, fileSystem } = context.environment;
@@ -42,7 +42,7 @@ export async function withCluster<T>(
 
 /** Needs one node that answers, and no majority. */
 export function withObserver<T>(
-  context: CommandContext,
+  context: CliContext,
   use: (access: ClusterAccess, reached: ReachedCluster) => Promise<T>,
 ): Promise<T> {
   const observed = withCluster(context, (reached) => use(reached.access, reached));
@@ -50,7 +50,7 @@ export function withObserver<T>(
 }
 
 export function readReport(
-  context: CommandContext,
+  context: CliContext,
 ): Promise<{ clusterId: string; report: ClusterReport }> {
   return withObserver(context, async (observer, { cluster }) => {
     return { clusterId: cluster.clusterId, report: await observer.report() };
@@ -59,7 +59,7 @@ export function readReport(
 
 /** Any node asks the leaders. A comparison is safe to repeat at the next node. */
 export function compareAtNodes(
-  context: CommandContext,
+  context: CliContext,
   shard: number | null,
 ): Promise<ShardComparison[]> {
   return withObserver(context, (access, { cluster }) => {
@@ -100,7 +100,7 @@ export async function firstAnswer<T>(
   throw reason ?? noAnswer(failures);
 }
 
-async function addressesOf({ settings, environment }: CommandContext): Promise<string[]> {
+async function addressesOf({ settings, environment }: CliContext): Promise<string[]> {
   const text = settings.text('endpoints') ?? '';
   const endpoints = isSourceOfNodes(text)
     ? await addressesAt([text], backgroundFilesOver(environment.fileSystem), environment.timers)

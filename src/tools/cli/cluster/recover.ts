@@ -4,7 +4,7 @@ import { planRecovery, type RecoveryPlan, recoverCluster } from '../../../cluste
 import { nodeMachine } from '../../../cluster/replica/index.ts';
 import { countText, escapedLine, plural, ThemisError } from '../../../runtime/base/index.ts';
 import { acceptsConnections } from '../../../runtime/io/index.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { storeFolder, throwIfAborted } from '../common/with-store.ts';
 import { renderTable } from '../text/table.ts';
@@ -12,7 +12,7 @@ import { renderTable } from '../text/table.ts';
 /** Connect timeout for probing a node that is declared lost, in milliseconds. */
 const probeMs = 2_000;
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const { settings, terminal, signal, isJson } = context;
   const folders = foldersOf(context);
   const machine = nodeMachine(undefined);
@@ -30,7 +30,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   return { value: { ...plan, isRecovered: true }, text };
 }
 
-function foldersOf(context: CommandContext): string[] {
+function foldersOf(context: CliContext): string[] {
   const { words, settings } = context;
   const named = words.map((word) => absolute(context, word));
   const hasDir = named.length === 0 || settings.source('dir') === 'flag';
@@ -40,7 +40,7 @@ function foldersOf(context: CommandContext): string[] {
 /** Nodes that still run may have their own majority, and would diverge from the survivors. */
 async function refuseRunning(
   { givenUp }: RecoveryPlan,
-  { environment }: CommandContext,
+  { environment }: CliContext,
 ): Promise<void> {
   const probes = givenUp.map(({ address }) => {
     return acceptsConnections(address, environment.timers, probeMs);

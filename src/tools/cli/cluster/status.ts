@@ -7,12 +7,12 @@ import type {
   NodeReport,
 } from '../../../store/contract/index.ts';
 import { judge } from '../../../store/health/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { readReport } from './read.ts';
 import { clusterText, shardTable } from './text.ts';
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const { clusterId, report } = await readReport(context);
   const health = judge(report);
   const { verdict, sentence, mayFail, findings, activities, groups } = health;
@@ -30,7 +30,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   };
 }
 
-export async function listShards(context: CommandContext): Promise<Answer> {
+export async function listShards(context: CliContext): Promise<Answer> {
   const health = judge((await readReport(context)).report);
   const value = shardsOf(health).map(({ group, nodes, slots, leader, mayFail, behind }) => {
     return { shard: group, nodes, slots, leader, spare: mayFail, behind };

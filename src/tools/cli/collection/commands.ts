@@ -1,7 +1,7 @@
 /** The commands `themis collection ...`, as data. */
 
 import { limits } from '../../../runtime/config/index.ts';
-import type { Command } from '../common/command.ts';
+import type { CliCommand } from '../common/command.ts';
 import { dataCommand } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import type { Flag } from '../common/flag.ts';
@@ -295,7 +295,7 @@ const importLines = dataCommand(
   },
 );
 
-export const collectionCommands: readonly Command[] = [
+export const collectionCommands: readonly CliCommand[] = [
   list,
   get,
   put,

@@ -2,7 +2,7 @@
 import { stringify } from 'csv-stringify/sync';
 import type { UntypedCollection } from '../../../modules/collection/index.ts';
 import { KiB, ThemisError, usageError } from '../../../runtime/base/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { throwIfAborted } from '../common/with-store.ts';
 import { cellOf, expiryColumn } from './input/sheet-cells.ts';
 import { headBytesMax } from './input/utf8-input.ts';
@@ -13,7 +13,7 @@ const writeCharacters = 64 * KiB;
 const csvOptions = { record_delimiter: '\r\n', quoted_match: /[\r\n]/ };
 
 export async function exportCsv(
-  { terminal, signal }: CommandContext,
+  { terminal, signal }: CliContext,
   collection: UntypedCollection,
 ): Promise<void> {
   const fields = await fieldsOf(collection, signal);

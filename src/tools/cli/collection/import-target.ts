@@ -10,7 +10,7 @@ import {
 } from '../../../modules/collection/index.ts';
 import { ThemisError, usageError } from '../../../runtime/base/index.ts';
 import { expiryOf } from '../../../store/writes/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { lacksStore } from '../common/with-store.ts';
 import type { ImportedRecord } from './import-batches.ts';
 import { checkWritable, noCollection } from './named-collection.ts';
@@ -30,7 +30,7 @@ export interface PlannedTarget {
 export type ImportTarget = OpenTarget | PlannedTarget;
 
 export interface TargetAccess {
-  readonly context: CommandContext;
+  readonly context: CliContext;
   /** Creates a missing store. */
   readonly openStore: () => Promise<Themis>;
 }
@@ -50,10 +50,7 @@ export async function findTarget({ context, openStore }: TargetAccess): Promise<
 }
 
 /** The target of an export. Throws THEMIS_USAGE. */
-export function plannedTarget(
-  context: CommandContext,
-  definition: ExportedDefinition,
-): PlannedTarget {
+export function plannedTarget(context: CliContext, definition: ExportedDefinition): PlannedTarget {
   if (!Array.isArray(definition?.key)) throw usageError('the $collection of the export has no key');
   checkKeyFields(context, definition.key);
   return { kind: 'planned', definition };
@@ -73,7 +70,7 @@ export async function createTarget(
 
 /** Throws for a record that a new collection would refuse. */
 export function checkFirstRecord(
-  { environment }: CommandContext,
+  { environment }: CliContext,
   { definition: { key } }: PlannedTarget,
   { record, expiresMs }: ImportedRecord,
 ): void {
@@ -87,7 +84,7 @@ export function checkFirstRecord(
   expiryOf({ expiresMs }, environment.clock);
 }
 
-function checkKeyFields({ settings, words }: CommandContext, key: readonly string[]): void {
+function checkKeyFields({ settings, words }: CliContext, key: readonly string[]): void {
   const given = settings.list('keyFields').join(', ');
   const stored = key.join(', ');
   if (given !== '' && given !== stored)

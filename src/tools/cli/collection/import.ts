@@ -8,7 +8,7 @@
  */
 import { isThemisError, plural, ThemisError, usageError } from '../../../runtime/base/index.ts';
 import { type TextLine, textLines } from '../backup/text-lines.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { countedChunks, transferText } from '../common/transfer.ts';
 import { fileSource, stdinSource } from '../common/value-source.ts';
@@ -48,7 +48,7 @@ const jsonStart = /^\s*(?:\[\s*[{\]]|\{\s*["}])/;
 /** Valid CSV has no such line: its quote would be doubled, or precede a delimiter or line end. */
 const jsonLine = /^\{ *"[^",;|\t\r\n][^\t\n]*\}\r?$/m;
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const { words, settings, terminal, environment } = context;
   const [, file] = words;
   const needed = 'records are needed: name a file, or pipe them in';

@@ -6,11 +6,11 @@ import {
   type UntypedRecord,
 } from '../../../modules/collection/index.ts';
 import { ThemisError, usageError } from '../../../runtime/base/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 
 /** Throws THEMIS_KEY_NOT_FOUND. */
 export async function namedCollection(
-  context: CommandContext,
+  context: CliContext,
   store: Themis,
 ): Promise<UntypedCollection> {
   const [name = ''] = context.words;
@@ -37,7 +37,7 @@ export function decoded({ key, record }: UntypedRecord): NonNullable<UntypedReco
 }
 
 /** Throws THEMIS_USAGE if records of an unknown shape would need the program's code. */
-export function checkWritable({ settings }: CommandContext, collection: UntypedCollection): void {
+export function checkWritable({ settings }: CliContext, collection: UntypedCollection): void {
   const needed = collection.codeNeededBy();
   if (needed === null || settings.isOn('asIs')) return;
   throw usageError(

@@ -2,7 +2,7 @@
 import { partType } from '../../../api/level/index.ts';
 import type { UntypedCollection, UntypedRecord } from '../../../modules/collection/index.ts';
 import { isThemisError, toTagged, usageError } from '../../../runtime/base/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { keyNotFound } from '../common/key-argument.ts';
 import { stdinSource } from '../common/value-source.ts';
 import { queryStore, readStore, throwIfAborted, withStore } from '../common/with-store.ts';
@@ -12,7 +12,7 @@ import { parseJson, parseRecord } from './input/json-record.ts';
 import { jsonTexts } from './input/json-texts.ts';
 import { checkWritable, decoded, namedCollection } from './named-collection.ts';
 
-export function get(context: CommandContext): Promise<void> {
+export function get(context: CliContext): Promise<void> {
   return readStore(context, async (store) => {
     const found = await namedRecord(context, await namedCollection(context, store));
     if (found === undefined) throw keyNotFound(String(context.words[1]));
@@ -20,7 +20,7 @@ export function get(context: CommandContext): Promise<void> {
   });
 }
 
-export async function put(context: CommandContext): Promise<Answer> {
+export async function put(context: CliContext): Promise<Answer> {
   const { record, expiresMs } = parseRecord(context.words[1] ?? (await pipedRecord(context)), {
     isEscaped: true,
   });
@@ -39,7 +39,7 @@ export async function put(context: CommandContext): Promise<Answer> {
   return { value: { replaced }, isLine: true, text: context.terminal.isTty ? text : null };
 }
 
-async function pipedRecord(context: CommandContext): Promise<string> {
+async function pipedRecord(context: CliContext): Promise<string> {
   const needed = 'one record is needed, as an argument or on stdin; see also collection import';
   let text: string | undefined;
   for await (const found of jsonTexts(stdinSource(context, needed).chunks)) {
@@ -52,7 +52,7 @@ async function pipedRecord(context: CommandContext): Promise<string> {
 }
 
 /** Deleting an absent record succeeds, so that scripts can repeat the command. */
-export async function remove(context: CommandContext): Promise<Answer> {
+export async function remove(context: CliContext): Promise<Answer> {
   const deleted = await withStore(context, async (store) => {
     const collection = await namedCollection(context, store);
     const found = await namedRecord(context, collection);
@@ -65,7 +65,7 @@ export async function remove(context: CommandContext): Promise<Answer> {
   return { value: { deleted }, isLine: true, text: context.terminal.isTty ? text : null };
 }
 
-export function scan(context: CommandContext): Promise<void> {
+export function scan(context: CliContext): Promise<void> {
   const { settings, terminal } = context;
   return readStore(context, async (store) => {
     const collection = await namedCollection(context, store);
@@ -80,7 +80,7 @@ export function scan(context: CommandContext): Promise<void> {
   });
 }
 
-export function count(context: CommandContext): Promise<Answer> {
+export function count(context: CliContext): Promise<Answer> {
   return queryStore(context, async (store) => {
     const collection = await namedCollection(context, store);
     const count = await collection.count(await rangeIn(collection, context));
@@ -90,7 +90,7 @@ export function count(context: CommandContext): Promise<Answer> {
 
 const flags = { prefix: '--prefix', startsWith: '--starts-with', gte: '--gte', lt: '--lt' };
 
-function rangeIn(collection: UntypedCollection, { settings }: CommandContext) {
+function rangeIn(collection: UntypedCollection, { settings }: CliContext) {
   return rangeOfWords(collection, (name) => settings.text(name), flags);
 }
 
@@ -139,7 +139,7 @@ export async function rangeOfWords(
   };
 }
 
-export function exportRecords(context: CommandContext): Promise<void> {
+export function exportRecords(context: CliContext): Promise<void> {
   const { terminal } = context;
   return readStore(context, async (store) => {
     const collection = await namedCollection(context, store);
@@ -162,7 +162,7 @@ function recordLine(found: UntypedRecord): string {
 
 /** The one record with the key of the second word, or with those fields in `--index`. */
 async function namedRecord(
-  { words, settings }: CommandContext,
+  { words, settings }: CliContext,
   collection: UntypedCollection,
 ): Promise<UntypedRecord | undefined> {
   const [, word = ''] = words;

@@ -1,13 +1,13 @@
 /** themis collection list, check and drop. */
 import { keyText, listCollections } from '../../../modules/collection/index.ts';
 import { ThemisError } from '../../../runtime/base/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { queryStore, readStore, withStore } from '../common/with-store.ts';
 import { renderTable } from '../text/table.ts';
 import { namedCollection } from './named-collection.ts';
 
-export function list(context: CommandContext): Promise<Answer> {
+export function list(context: CliContext): Promise<Answer> {
   return queryStore(context, async (store) => {
     const { collections, sublevels } = await listCollections(store);
     const rows = [
@@ -36,7 +36,7 @@ export function list(context: CommandContext): Promise<Answer> {
   });
 }
 
-export function drop(context: CommandContext): Promise<Answer> {
+export function drop(context: CliContext): Promise<Answer> {
   const index = context.settings.text('index');
   return withStore(context, async (store) => {
     const collection = await namedCollection(context, store);
@@ -51,7 +51,7 @@ export function drop(context: CommandContext): Promise<Answer> {
   });
 }
 
-export function check(context: CommandContext): Promise<Answer> {
+export function check(context: CliContext): Promise<Answer> {
   const repairs = context.settings.isOn('repair');
   return (repairs ? withStore : readStore)(context, async (store) => {
     let hasInvalid = false;

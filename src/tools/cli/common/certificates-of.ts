@@ -1,9 +1,9 @@
 /** The choice between mutual TLS and plaintext; there is no default. */
 import { usageError } from '../../../runtime/base/index.ts';
-import { absolute, type CommandContext } from './command.ts';
+import { absolute, type CliContext } from './command.ts';
 
 /** The folder of `--certs`, or null for `--insecure`. Throws THEMIS_USAGE for none or both. */
-export function certificatesOf(context: CommandContext): string | null {
+export function certificatesOf(context: CliContext): string | null {
   const { settings } = context;
   const folder = settings.text('certs');
   const isInsecure = settings.isOn('insecure');

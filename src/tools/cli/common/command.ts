@@ -12,7 +12,7 @@ import type { ExitCode } from './exit-codes.ts';
 import type { Flag } from './flag.ts';
 import type { Settings } from './settings.ts';
 
-export interface CommandArgument {
+export interface CliArgument {
   readonly name: string;
   readonly description: string;
   readonly isOptional?: boolean;
@@ -20,7 +20,7 @@ export interface CommandArgument {
   readonly choices?: readonly string[];
 }
 
-export interface CommandExample {
+export interface CliExample {
   readonly line: string;
   readonly what: string;
 }
@@ -29,16 +29,16 @@ export interface CommandExample {
  * A command as data. Nothing of its implementation is loaded before it runs, so that `--help`
  * starts no engine.
  */
-export interface Command {
+export interface CliCommand {
   /** The words that invoke it: `['get']`, or noun and verb, `['object', 'put']`. */
   readonly path: readonly string[];
   /** One line for the list of commands. */
   readonly summary: string;
   /** One paragraph on the command's effect and purpose. */
   readonly about: string;
-  readonly arguments: readonly CommandArgument[];
+  readonly arguments: readonly CliArgument[];
   readonly flags: readonly Flag[];
-  readonly examples: readonly CommandExample[];
+  readonly examples: readonly CliExample[];
   /** Its possible exit codes, besides 130. */
   readonly exits: readonly ExitCode[];
   /** Hidden from help: for internal use by the command line. */
@@ -48,7 +48,7 @@ export interface Command {
    * THEMIS_ variable is refused.
    */
   readonly isOfNode?: boolean;
-  load(): Promise<RunCommand>;
+  load(): Promise<CliAction>;
 }
 
 /** The result of a command, which the program prints. */
@@ -63,24 +63,24 @@ export interface Answer {
 }
 
 /** A command that returns neither an answer nor a code exits with code 0. */
-export type RunCommand = (
-  context: CommandContext,
+export type CliAction = (
+  context: CliContext,
 ) => Promise<Answer | ExitCode | undefined> | Promise<void>;
 
-export interface CommandContext {
+export interface CliContext {
   /** Positional arguments, in the order of `arguments`; omitted optional ones are absent. */
   readonly words: readonly string[];
-  readonly command: Command;
+  readonly command: CliCommand;
   readonly settings: Settings;
   readonly isJson: boolean;
   readonly terminal: Terminal;
   /** Fires on Ctrl-C: unwind, clean up, throw THEMIS_ABORTED. */
   readonly signal: AbortSignal;
-  readonly environment: CommandEnvironment;
+  readonly environment: CliEnvironment;
 }
 
 /** Everything outside the process that a command may touch. */
-export interface CommandEnvironment extends Timing {
+export interface CliEnvironment extends Timing {
   readonly fileSystem: FileSystem;
   readonly stdin: AsyncIterable<Uint8Array> & { destroy?(): unknown };
   /** False if stdin is a terminal or the null device. */
@@ -108,7 +108,7 @@ export interface CommandEnvironment extends Timing {
 }
 
 /** Resolves a path relative to the command's working directory. */
-export function absolute(context: CommandContext, path: string): string {
+export function absolute(context: CliContext, path: string): string {
   refuseSecretAsPath(path);
   return isAbsolute(path) ? path : join(context.environment.workingFolder, path);
 }

@@ -1,18 +1,18 @@
 /** Makes a `Command` from the fields in which it differs from most others. */
-import type { Command, RunCommand } from './command.ts';
+import type { CliAction, CliCommand } from './command.ts';
 import { engineFlags } from './engine-flags.ts';
 import { exitCodes } from './exit-codes.ts';
 import { connectionFlags, sublevelFlag } from './shared-flags.ts';
 
 /** `exits` are in addition to the codes of every such command. */
-export type Declared = Pick<Command, 'summary' | 'about' | 'examples'> &
-  Partial<Omit<Command, 'path' | 'load'>>;
+export type Declared = Pick<CliCommand, 'summary' | 'about' | 'examples'> &
+  Partial<Omit<CliCommand, 'path' | 'load'>>;
 
 export function command(
   path: string,
-  load: () => Promise<RunCommand>,
+  load: () => Promise<CliAction>,
   { exits = [], ...declared }: Declared,
-): Command {
+): CliCommand {
   const { ok, failure, usage } = exitCodes;
   const usual = { path: path.split(' '), arguments: [], flags: [], load };
   return { ...usual, ...declared, exits: [ok, failure, usage, ...exits] };
@@ -24,9 +24,9 @@ export function command(
  */
 export function storeCommand(
   path: string,
-  load: () => Promise<RunCommand>,
+  load: () => Promise<CliAction>,
   { flags = [], exits = [], isLocal = false, ...rest }: Declared & { readonly isLocal?: boolean },
-): Command {
+): CliCommand {
   return command(path, load, {
     ...rest,
     flags: [...flags, ...(isLocal ? [] : connectionFlags), ...engineFlags],
@@ -37,8 +37,8 @@ export function storeCommand(
 /** A command on the data of one application, which may keep them in a sublevel. */
 export function dataCommand(
   path: string,
-  load: () => Promise<RunCommand>,
+  load: () => Promise<CliAction>,
   { flags = [], ...rest }: Declared,
-): Command {
+): CliCommand {
   return storeCommand(path, load, { ...rest, flags: [...flags, sublevelFlag] });
 }

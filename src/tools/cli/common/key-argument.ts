@@ -5,10 +5,10 @@ import { parseTupleKey, tupleKeyText } from '../../../api/level/index.ts';
 import { must, ThemisError } from '../../../runtime/base/index.ts';
 import type { ValueLayout } from '../../../store/contract/index.ts';
 import { printable } from '../text/text-width.ts';
-import type { CommandContext } from './command.ts';
+import type { CliContext } from './command.ts';
 import { decodeText, type TextEncoding } from './encoding.ts';
 
-export function keyEncodingOf(context: CommandContext): TextEncoding {
+export function keyEncodingOf(context: CliContext): TextEncoding {
   return (context.settings.text('keyEncoding') ?? 'utf8') as TextEncoding;
 }
 
@@ -23,7 +23,7 @@ export function printedKey(key: Uint8Array): string {
 }
 
 /** The key that `scan` prints as this word; null for none, and with `--key-encoding`. */
-function keyPrintedAs(context: CommandContext, word: string): Buffer | null {
+function keyPrintedAs(context: CliContext, word: string): Buffer | null {
   if (context.settings.source('keyEncoding') === 'flag' || keyEncodingOf(context) !== 'utf8')
     return null;
   const byteOf = (_: string, hex = '5c') => String.fromCharCode(Number.parseInt(hex, 16));
@@ -35,7 +35,7 @@ function keyPrintedAs(context: CommandContext, word: string): Buffer | null {
 }
 
 /** A bound of a range. Two backslashes alone stay two, as in a Windows path. */
-export function keyOf(context: CommandContext, word: string): Buffer {
+export function keyOf(context: CliContext, word: string): Buffer {
   const printed = /\\x|tuple\[/.test(word) ? keyPrintedAs(context, word) : null;
   return printed ?? decodeText(word, keyEncodingOf(context), 'the key');
 }
@@ -49,7 +49,7 @@ export interface NamedKey {
  * The key that a command names first. The word is checked at once. The returned function takes it
  * literally, unless the store lacks that key and the word is a tuple or another key as printed.
  */
-export function namedKey(context: CommandContext): (store: Themis) => Promise<NamedKey> {
+export function namedKey(context: CliContext): (store: Themis) => Promise<NamedKey> {
   const word = must(context.words[0], 'the parser requires <key>');
   const literal = decodeText(word, keyEncodingOf(context), 'the key');
   const printed = keyPrintedAs(context, word) ?? literal;

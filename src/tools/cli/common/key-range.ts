@@ -3,7 +3,7 @@
 import type { Themis } from '../../../api/database/index.ts';
 import { parseTupleKey, spanFrom, tuplesFrom } from '../../../api/level/index.ts';
 import { usageError } from '../../../runtime/base/index.ts';
-import type { CommandContext } from './command.ts';
+import type { CliContext } from './command.ts';
 import { keyOf } from './key-argument.ts';
 import { asBytes } from './with-store.ts';
 
@@ -28,7 +28,7 @@ export function listEntries(
 }
 
 /** Throws THEMIS_USAGE when the flags contradict each other. */
-export function rangeOf(context: CommandContext): StoreRange {
+export function rangeOf(context: CliContext): StoreRange {
   const { settings } = context;
   const bound = (name: string): Buffer | undefined => {
     const word = settings.text(name);

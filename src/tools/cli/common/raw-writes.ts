@@ -7,25 +7,17 @@ import {
   UntypedCollection,
 } from '../../../modules/collection/index.ts';
 import { type ThemisError, usageError } from '../../../runtime/base/index.ts';
-import type { CommandContext } from './command.ts';
+import type { CliContext } from './command.ts';
 import { asBytes } from './with-store.ts';
 
 /** Throws THEMIS_USAGE for a key of a collection. */
-export async function checkRawPut(
-  context: CommandContext,
-  store: Themis,
-  key: Buffer,
-): Promise<void> {
+export async function checkRawPut(context: CliContext, store: Themis, key: Buffer): Promise<void> {
   const collection = await ownerOfKey(context, store, key);
   if (collection !== null) throw wouldBreak(collection, 'put');
 }
 
 /** Deletes a record with its index entries. Throws THEMIS_USAGE for other keys of a collection. */
-export async function deleteRaw(
-  context: CommandContext,
-  store: Themis,
-  key: Buffer,
-): Promise<void> {
+export async function deleteRaw(context: CliContext, store: Themis, key: Buffer): Promise<void> {
   const collection = await ownerOfKey(context, store, key);
   if (collection === null) await store.del(key, { ...asBytes, signal: context.signal });
   else if (placeOf(key).isRecord) await collection.delete(key);
@@ -33,7 +25,7 @@ export async function deleteRaw(
 }
 
 /** Throws THEMIS_USAGE for a collection of an application, which only `--sublevel` reaches. */
-async function ownerOfKey(context: CommandContext, store: Themis, key: Buffer) {
+async function ownerOfKey(context: CliContext, store: Themis, key: Buffer) {
   const { application, collection } = placeOf(key);
   if (collection === undefined) return null;
   if (application === '') return await UntypedCollection.find(store, collection, context);

@@ -10,7 +10,7 @@ import { countText, escapedLine, plural, untilAborted } from '../../../runtime/b
 import type { RepairJob, RepairRequest } from '../../../storage/blob/index.ts';
 import { startProgress } from '../text/progress.ts';
 import { bytesText, durationText, throughputText } from '../text/units-text.ts';
-import type { Answer, CommandContext } from './command.ts';
+import type { Answer, CliContext } from './command.ts';
 import { exitCodes } from './exit-codes.ts';
 import { namedKey, statOf } from './key-argument.ts';
 import { withStore } from './with-store.ts';
@@ -22,7 +22,7 @@ interface RepairResult {
 
 /** On Ctrl-C it stops waiting and throws THEMIS_ABORTED; closing the store ends the job. */
 export async function runRepair(
-  context: CommandContext,
+  context: CliContext,
   store: Themis,
   work: RepairRequest,
 ): Promise<RepairResult> {
@@ -68,10 +68,7 @@ function progressText(job: RepairJob, elapsedMs: number): string {
 }
 
 /** The command's answer for a finished job. */
-export function repairAnswer(
-  { terminal }: CommandContext,
-  { job, durationMs }: RepairResult,
-): Answer {
+export function repairAnswer({ terminal }: CliContext, { job, durationMs }: RepairResult): Answer {
   const { good, bad } = terminal.style;
   const text = (job.success ? good : bad)(escapedLine(outcomeText(job, durationMs)));
   const exitCode = job.success ? exitCodes.ok : exitCodes.unhealthy;
@@ -94,7 +91,7 @@ function outcomeText(job: RepairJob, durationMs: number): string {
   return documentsRepaired === 0 ? `${read}: all are whole` : `${read}: ${repaired}`;
 }
 
-export async function repair(context: CommandContext): Promise<Answer> {
+export async function repair(context: CliContext): Promise<Answer> {
   const keyIn = context.words.length === 0 ? null : namedKey(context);
   const outcome = await withStore(context, async (store) => {
     if (keyIn === null) return runRepair(context, store, { kind: 'survey' });
@@ -107,7 +104,7 @@ export async function repair(context: CommandContext): Promise<Answer> {
   return { value: { key: context.words[0], large: null }, isLine: true, text };
 }
 
-export async function scrub(context: CommandContext): Promise<Answer> {
+export async function scrub(context: CliContext): Promise<Answer> {
   const run = (store: Themis) => runRepair(context, store, { kind: 'scrub' });
   return repairAnswer(context, await withStore(context, run));
 }

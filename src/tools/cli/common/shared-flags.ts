@@ -1,9 +1,9 @@
 /** Arguments and flags that several commands share. */
-import type { CommandArgument } from './command.ts';
+import type { CliArgument } from './command.ts';
 import { textEncodings } from './encoding.ts';
 import type { Flag } from './flag.ts';
 
-export const keyArgument: CommandArgument = {
+export const keyArgument: CliArgument = {
   name: 'key',
   description: 'the key (see --key-encoding)',
 };

@@ -6,7 +6,7 @@
 
 import { startProgress } from '../text/progress.ts';
 import { bytesText, durationText, throughputText } from '../text/units-text.ts';
-import type { CommandContext } from './command.ts';
+import type { CliContext } from './command.ts';
 import { throwIfAborted } from './with-store.ts';
 
 /** Passes chunks through. `bytes` gives the bytes transferred so far. */
@@ -27,7 +27,7 @@ export function countedChunks(
 
 /** Passes chunks through, shows progress, and throws THEMIS_ABORTED on Ctrl-C. */
 export function startTransfer(
-  context: CommandContext,
+  context: CliContext,
   label: string,
   source: AsyncIterable<Uint8Array>,
   total: number | null,

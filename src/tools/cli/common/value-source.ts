@@ -1,6 +1,6 @@
 /** Sources of values that are too long for memory: a file or stdin, in chunks. */
 import { MiB, untilAborted, usageError } from '../../../runtime/base/index.ts';
-import { absolute, type CommandContext } from './command.ts';
+import { absolute, type CliContext } from './command.ts';
 import { throwIfAborted } from './with-store.ts';
 
 const chunkBytes = 1 * MiB;
@@ -13,7 +13,7 @@ export interface ValueInput {
 }
 
 /** A file, checked before anything is opened. `what` names it in messages. */
-export function fileSource(context: CommandContext, file: string, what: string): ValueInput {
+export function fileSource(context: CliContext, file: string, what: string): ValueInput {
   const { fileSystem } = context.environment;
   const path = absolute(context, file);
   const found = fileSystem.stat(path);
@@ -27,7 +27,7 @@ export function fileSource(context: CommandContext, file: string, what: string):
 }
 
 /** Reads stdin. Throws THEMIS_USAGE with the message `needed` if stdin cannot supply input. */
-export function stdinSource(context: CommandContext, needed: string): ValueInput {
+export function stdinSource(context: CliContext, needed: string): ValueInput {
   const { hasInput, stdin } = context.environment;
   if (!hasInput()) throw usageError(needed);
   return { bytes: null, chunks: untilSignal(context.signal, stdin) };
@@ -39,7 +39,7 @@ export function stdinSource(context: CommandContext, needed: string): ValueInput
  */
 async function* untilSignal(
   signal: AbortSignal,
-  source: CommandContext['environment']['stdin'],
+  source: CliContext['environment']['stdin'],
 ): AsyncGenerator<Uint8Array> {
   const iterator = source[Symbol.asyncIterator]();
   try {
@@ -57,7 +57,7 @@ async function* untilSignal(
 
 /** Reads until the end, not until the size that the system reported: files grow and shrink. */
 async function* readChunks(
-  { environment, signal }: CommandContext,
+  { environment, signal }: CliContext,
   path: string,
 ): AsyncGenerator<Uint8Array> {
   const handle = environment.fileSystem.open(path, { access: 'read' });

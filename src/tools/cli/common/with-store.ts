@@ -12,7 +12,7 @@ import {
 import { archiveOptionNames, limits } from '../../../runtime/config/index.ts';
 import { type FileSystem, unlessRefused, withHandle } from '../../../runtime/io/index.ts';
 import { certificatesOf } from './certificates-of.ts';
-import { absolute, type CommandContext } from './command.ts';
+import { absolute, type CliContext } from './command.ts';
 import { engineFlags, engineOptions } from './engine-flags.ts';
 import { flagName } from './flag.ts';
 import { dirFlag } from './global-flags.ts';
@@ -21,7 +21,7 @@ import { dirFlag } from './global-flags.ts';
 export const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 
 /** The folder given by `--dir`, absolute. Throws THEMIS_USAGE when none was given. */
-export function storeFolder(context: CommandContext): string {
+export function storeFolder(context: CliContext): string {
   return absolute(context, context.settings.requiredText(dirFlag));
 }
 
@@ -31,7 +31,7 @@ export function storeFolder(context: CommandContext): string {
  * it would be migrated otherwise.
  */
 export async function withStore<T>(
-  context: CommandContext,
+  context: CliContext,
   work: (store: Themis) => Promise<T>,
   { createIfMissing = false, isReading = false, mayRepair = false, restoring = false } = {},
 ): Promise<T> {
@@ -58,7 +58,7 @@ export async function withStore<T>(
 }
 
 /** Whether a command that stores something would create the store. */
-export function lacksStore(context: CommandContext): boolean {
+export function lacksStore(context: CliContext): boolean {
   if (endpointsOf(context) !== null) return false;
   const { fileSystem } = context.environment;
   const folder = storeFolder(context);
@@ -68,7 +68,7 @@ export function lacksStore(context: CommandContext): boolean {
 
 /** Opens or creates the store at the first call of `open`, and closes it after `work`. */
 export async function withStoreOnDemand(
-  context: CommandContext,
+  context: CliContext,
   work: (open: () => Promise<Themis>) => Promise<void>,
 ): Promise<void> {
   let opening: Promise<Themis> | undefined;
@@ -89,10 +89,7 @@ export async function withStoreOnDemand(
 }
 
 /** For commands that change nothing, unless `--recovery` asks them to. */
-export function readStore<T>(
-  context: CommandContext,
-  use: (store: Themis) => Promise<T>,
-): Promise<T> {
+export function readStore<T>(context: CliContext, use: (store: Themis) => Promise<T>): Promise<T> {
   const { recovery = 'refuse' } = engineOptions(context.settings);
   return withStore(context, use, { isReading: true, mayRepair: recovery !== 'refuse' });
 }
@@ -105,7 +102,7 @@ const ownerClosesMax = 20;
  * has the store open closes it meanwhile, `query` runs again on the folder or its next owner.
  */
 export async function queryStore<T>(
-  context: CommandContext,
+  context: CliContext,
   query: (store: Themis) => Promise<T>,
 ): Promise<T> {
   for (let closes = 1; ; closes++) {
@@ -140,7 +137,7 @@ export function kindOfFolder(fileSystem: FileSystem, folder: string): string | n
 }
 
 /** `--endpoints`; null when a folder was meant. Throws THEMIS_USAGE for both. */
-export function endpointsOf({ settings }: CommandContext): string | null {
+export function endpointsOf({ settings }: CliContext): string | null {
   const endpoints = settings.text('endpoints') || null;
   const [ofNodes, ofFolder] = [settings.source('endpoints'), settings.source('dir')];
   if (endpoints === null || ofFolder === null) return endpoints;
@@ -151,16 +148,12 @@ export function endpointsOf({ settings }: CommandContext): string | null {
 }
 
 /** `--sublevel` as an option of a database. */
-function sublevelOf({ settings }: CommandContext): { sublevel?: string } {
+function sublevelOf({ settings }: CliContext): { sublevel?: string } {
   const sublevel = settings.text('sublevel');
   return sublevel === null ? {} : { sublevel };
 }
 
-function connected(
-  context: CommandContext,
-  endpoints: string,
-  restoring: boolean,
-): Promise<Themis> {
+function connected(context: CliContext, endpoints: string, restoring: boolean): Promise<Themis> {
   noteUnused(context, 'the store is a cluster');
   const certificates = certificatesOf(context);
   const security = certificates === null ? { insecure: true } : { certificates };
@@ -182,7 +175,7 @@ interface FolderUse {
 
 /** Concurrent commands wait for the folder's lock; if an application has it, they attach to it. */
 async function openOrAttach(
-  context: CommandContext,
+  context: CliContext,
   folder: string,
   flags: FolderUse,
 ): Promise<Themis> {
@@ -208,7 +201,7 @@ async function openOrAttach(
 
 /** A folder that cannot be written can still be read. */
 async function opened(
-  context: CommandContext,
+  context: CliContext,
   folder: string,
   { createIfMissing, readOnly }: FolderUse,
 ): Promise<Themis> {
@@ -227,7 +220,7 @@ async function opened(
 }
 
 /** The folder names its archive, but has neither the credentials nor the key. */
-async function noteUnshipped({ terminal }: CommandContext, folder: string): Promise<void> {
+async function noteUnshipped({ terminal }: CliContext, folder: string): Promise<void> {
   const { ArchiveNote } = await import('../../../store/core/folder/archive-note.ts');
   const archive = new ArchiveNote(folder).read();
   if (archive === null) return;
@@ -240,7 +233,7 @@ const readerFlags = engineFlags.filter(
   ({ key }) => !archiveOptionNames.some((name) => name === key),
 );
 
-async function openedToRead(context: CommandContext, folder: string): Promise<Themis> {
+async function openedToRead(context: CliContext, folder: string): Promise<Themis> {
   const { environment, settings, terminal, signal } = context;
   const options = engineOptions(settings, readerFlags);
   const store = await environment.openStore(folder, {
@@ -259,7 +252,7 @@ function unanswered(folder: string, { code, message }: ThemisError): ThemisError
 }
 
 /** Warns of ignored engine flags: only the process that opens a store sets its options. */
-export function noteUnused({ settings, terminal }: CommandContext, why: string): void {
+export function noteUnused({ settings, terminal }: CliContext, why: string): void {
   const given = engineFlags.filter(({ key }) => settings.source(key) === 'flag');
   if (given.length === 0) return;
   const names = given.map(flagName).join(', ');

@@ -3,18 +3,18 @@
 import { harmless } from '../../../runtime/base/index.ts';
 import { type ConsoleTarget, serveConsole } from '../../console/index.ts';
 import { rangeOfWords } from '../collection/records.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { untilSignal } from '../common/with-store.ts';
 import { withTarget } from './targets.ts';
 
 /** Calls to a cluster without a majority may hang for a long time. */
 const closeMsMax = 10_000;
 
-export function run(context: CommandContext): Promise<void> {
+export function run(context: CliContext): Promise<void> {
   return withTarget(context, (target) => serve(context, target));
 }
 
-async function serve(context: CommandContext, target: ConsoleTarget): Promise<void> {
+async function serve(context: CliContext, target: ConsoleTarget): Promise<void> {
   const { environment, settings, terminal, isJson, signal } = context;
   const announce = (lead: string, url: string): Promise<void> => {
     const text = isJson ? JSON.stringify({ url }) : `${lead}\n  ${terminal.style.bold(url)}`;

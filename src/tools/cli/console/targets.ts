@@ -9,7 +9,7 @@ import type { ClusterControl, ConsoleTarget } from '../../console/index.ts';
 import { drain } from '../cluster/change.ts';
 import { changeCluster, fenceNode } from '../cluster/change-requests.ts';
 import { certificatesOf } from '../common/certificates-of.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { endpointsOf, storeFolder, withStore } from '../common/with-store.ts';
 import { borrowingFrom } from './borrowed-store.ts';
 
@@ -19,7 +19,7 @@ type TargetUse = (target: ConsoleTarget) => Promise<void>;
 const startAttempts = 5;
 
 /** Throws if the target cannot be reached at the start. */
-export function withTarget(context: CommandContext, use: TargetUse): Promise<void> {
+export function withTarget(context: CliContext, use: TargetUse): Promise<void> {
   const { settings } = context;
   // A node's folder supplies its endpoint.
   const isNode = settings.source('endpoints') === 'file';
@@ -49,7 +49,7 @@ class ReopenedStore {
   }
 }
 
-async function withNodes(context: CommandContext, endpoints: string, use: TargetUse) {
+async function withNodes(context: CliContext, endpoints: string, use: TargetUse) {
   const certificates = certificatesOf(context);
   const options = certificates === null ? { insecure: true } : { certificates };
   const observe = (attemptsLeft: number): ReturnType<typeof observeCluster> =>
@@ -85,7 +85,7 @@ async function withNodes(context: CommandContext, endpoints: string, use: Target
   }
 }
 
-function controlOf(context: () => CommandContext): ClusterControl {
+function controlOf(context: () => CliContext): ClusterControl {
   return {
     rights: () => rightsOf(context()),
     async change(action) {
@@ -102,7 +102,7 @@ function controlOf(context: () => CommandContext): ClusterControl {
 }
 
 /** A node's folder may have no client certificate. */
-async function rightsOf(context: CommandContext): ReturnType<ClusterControl['rights']> {
+async function rightsOf(context: CliContext): ReturnType<ClusterControl['rights']> {
   const path = certificatesOf(context);
   if (path === null) return { roles: new Set(roles), confinement: null };
   const { fileSystem, clock, timers } = context.environment;
@@ -115,7 +115,7 @@ async function rightsOf(context: CommandContext): ReturnType<ClusterControl['rig
 }
 
 /** Each request opens the store, or uses the program that has it, so no program is locked out. */
-async function withFolder(context: CommandContext, use: TargetUse): Promise<void> {
+async function withFolder(context: CliContext, use: TargetUse): Promise<void> {
   const access = { isReading: true, mayRepair: true };
   // Fails for a folder without a store, and prints the notes of an open once.
   await withStore(context, async () => undefined, access);

@@ -2,14 +2,14 @@
 import { ThemisError } from '../../../runtime/base/index.ts';
 import { isWindows } from '../../../runtime/io/index.ts';
 import { ChildProgram } from '../../chaos/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { throwIfAborted } from '../common/with-store.ts';
 
 export class Child extends ChildProgram {
   readonly #signal: AbortSignal;
   readonly #name: string | undefined;
 
-  constructor(context: CommandContext, words: readonly string[], onLine: (line: string) => void) {
+  constructor(context: CliContext, words: readonly string[], onLine: (line: string) => void) {
     const { environment, signal } = context;
     super([...environment.self, ...words], { env: environment.env }, onLine);
     this.#signal = signal;

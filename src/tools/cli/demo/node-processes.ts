@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { Deferred, inParallel, must } from '../../../runtime/base/index.ts';
 import { freePorts } from '../../chaos/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { settingWords } from '../common/settings.ts';
 import { nodeEngineFlags } from '../node/flags.ts';
 import { Child } from './child.ts';
@@ -18,12 +18,12 @@ export class NodeProcesses {
   /** In the order of the node numbers, from 1. */
   readonly endpoints: readonly string[];
   readonly #httpAddresses: readonly string[];
-  readonly #context: CommandContext;
+  readonly #context: CliContext;
   readonly #folder: string;
   readonly #children = new Map<number, Child>();
 
   /** Makes certificates and nodes below a folder, and waits until all of them serve. */
-  static async start(context: CommandContext, folder: string, count: number) {
+  static async start(context: CliContext, folder: string, count: number) {
     const free = (await freePorts(2 * count)).map((port) => `${host}:${port}`);
     const httpPort = Number(context.settings.text('http'));
     const http = free.slice(count).map((one, i) => (httpPort ? `${host}:${httpPort + i}` : one));
@@ -40,7 +40,7 @@ export class NodeProcesses {
   }
 
   private constructor(
-    context: CommandContext,
+    context: CliContext,
     folder: string,
     endpoints: readonly string[],
     httpAddresses: readonly string[],

@@ -7,7 +7,7 @@
 import { dirname, join } from 'node:path';
 import { must, usageError } from '../../../runtime/base/index.ts';
 import { type FileSystem, packageFolder } from '../../../runtime/io/index.ts';
-import { absolute, type CommandContext } from '../common/command.ts';
+import { absolute, type CliContext } from '../common/command.ts';
 import { exitCodeOf, exitCodes } from '../common/exit-codes.ts';
 import { renderPairs } from '../text/table.ts';
 import { bytesText, durationText } from '../text/units-text.ts';
@@ -20,7 +20,7 @@ import { now, onStore, type Scene, say } from './scene.ts';
 import { stay } from './stay.ts';
 import { storeAct } from './store-act.ts';
 
-export async function run(context: CommandContext): Promise<void> {
+export async function run(context: CliContext): Promise<void> {
   const { settings, environment } = context;
   const { fileSystem, clock, temporaryFolder } = environment;
   const nodes = settings.number('nodes') ?? (settings.isOn('stay') ? 3 : null);
@@ -107,7 +107,7 @@ function checkHttpPort(text: string | null, nodes: number): void {
 }
 
 /** Without a terminal, no user is there to press Ctrl-C. */
-function isStaying({ settings, terminal, isJson }: CommandContext): boolean {
+function isStaying({ settings, terminal, isJson }: CliContext): boolean {
   return settings.isOn('stay') || (terminal.isTty && !isJson);
 }
 
@@ -125,7 +125,7 @@ function nextSteps(folder: string | null): string {
 }
 
 /** Defaults to this package's dependencies, which every installation has. */
-function sourceFolder(context: CommandContext): string {
+function sourceFolder(context: CliContext): string {
   const { fileSystem } = context.environment;
   const given = context.settings.text('from');
   const folder =

@@ -3,13 +3,13 @@
 import type { Themis } from '../../../api/database/index.ts';
 import { ThemisError } from '../../../runtime/base/index.ts';
 import { pause, withHandle } from '../../../runtime/io/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { engineOptions } from '../common/engine-flags.ts';
 import { throwIfAborted } from '../common/with-store.ts';
 import type { Ledger } from './ledger.ts';
 
 export interface Scene {
-  readonly context: CommandContext;
+  readonly context: CliContext;
   /** The folder of the store. */
   readonly folder: string;
   readonly ledger: Ledger;

@@ -7,7 +7,7 @@
  */
 import { createHash } from 'node:crypto';
 import { inParallel, KiB, must } from '../../../runtime/base/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { throwIfAborted, withStore } from '../common/with-store.ts';
 import { byteValues } from './ledger.ts';
 
@@ -32,7 +32,7 @@ export function workerWrite(
   return { key, value: Buffer.alloc(text.length + (random.readUInt32LE(4) % most), text) };
 }
 
-export async function run(context: CommandContext): Promise<void> {
+export async function run(context: CliContext): Promise<void> {
   const { settings, terminal, signal } = context;
   const seed = must(settings.number('seed'), '--seed');
   const round = must(settings.number('round'), '--round');

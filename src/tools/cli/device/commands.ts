@@ -1,16 +1,16 @@
 /** The commands `themis device ...`, and those that repair and scrub devices, as data. */
-import type { Command, CommandArgument } from '../common/command.ts';
+import type { CliArgument, CliCommand } from '../common/command.ts';
 import { command, storeCommand } from '../common/define-command.ts';
 import { engineFlags } from '../common/engine-flags.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { forceFlag, keyArgument, keyEncodingFlag } from '../common/shared-flags.ts';
 
-const numberArgument: CommandArgument = {
+const numberArgument: CliArgument = {
   name: 'number',
   description: 'the number of the device (see themis device list)',
 };
 
-const pathArgument: CommandArgument = {
+const pathArgument: CliArgument = {
   name: 'path',
   description: 'an empty folder, best on a drive of its own',
 };
@@ -116,7 +116,7 @@ const repair = storeCommand(
   },
 );
 
-export const deviceCommands: readonly Command[] = [
+export const deviceCommands: readonly CliCommand[] = [
   list,
   add,
   replace,

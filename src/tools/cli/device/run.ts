@@ -5,7 +5,7 @@ import { must, plural, ThemisError, usageError } from '../../../runtime/base/ind
 import { redundancyOf } from '../../../runtime/config/index.ts';
 import { codeOfRedundancy } from '../../../storage/blob/index.ts';
 import type { DeviceStatus } from '../../../store/contract/index.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { repairAnswer, runRepair } from '../common/repair-run.ts';
 import { queryStore, withStore } from '../common/with-store.ts';
 import { deviceTable, sharedDriveText, surveyed } from '../text/device-text.ts';
@@ -13,7 +13,7 @@ import { wrap } from '../text/text-width.ts';
 
 const noteWidthMax = 100;
 
-export async function list(context: CommandContext): Promise<Answer> {
+export async function list(context: CliContext): Promise<Answer> {
   const { terminal, environment } = context;
   const listed = await queryStore(context, async (store) => {
     // The survey first drops the fragments of deleted values.
@@ -36,7 +36,7 @@ export async function list(context: CommandContext): Promise<Answer> {
   return { value, text: `${table}\n${terminal.style.warn(lines.join('\n'))}` };
 }
 
-export async function add(context: CommandContext): Promise<Answer> {
+export async function add(context: CliContext): Promise<Answer> {
   const { settings, terminal, words } = context;
   const [word = ''] = words;
   const path = absolute(context, word);
@@ -46,7 +46,7 @@ export async function add(context: CommandContext): Promise<Answer> {
   return { value: device, text: `${terminal.style.good('added')} ${what}` };
 }
 
-export async function replace(context: CommandContext): Promise<Answer> {
+export async function replace(context: CliContext): Promise<Answer> {
   const [word = '', folder = ''] = context.words;
   const path = absolute(context, folder);
   return changed(context, async (store) => {
@@ -59,7 +59,7 @@ export async function replace(context: CommandContext): Promise<Answer> {
   });
 }
 
-export async function remove(context: CommandContext): Promise<Answer> {
+export async function remove(context: CliContext): Promise<Answer> {
   const [word = ''] = context.words;
   return changed(context, async (store) => {
     const device = await knownDevice(store, word);
@@ -75,7 +75,7 @@ export async function remove(context: CommandContext): Promise<Answer> {
 
 /** Prints the result of `change`, then rebuilds the fragments that are missing because of it. */
 async function changed(
-  context: CommandContext,
+  context: CliContext,
   change: (store: Themis) => Promise<string>,
 ): Promise<Answer> {
   const outcome = await withStore(context, async (store) => {
@@ -123,7 +123,7 @@ async function knownDevice(store: Themis, word: string): Promise<DeviceStatus> {
  * Removing a working device removes its fragments. Throws THEMIS_DEVICES_TOO_FEW if a value already
  * lacks fragments, since it may need these.
  */
-async function checkAllWhole(context: CommandContext, store: Themis): Promise<void> {
+async function checkAllWhole(context: CliContext, store: Themis): Promise<void> {
   const { job } = await runRepair(context, store, { kind: 'survey' });
   if (job.success) return;
   throw new ThemisError(

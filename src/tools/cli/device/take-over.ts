@@ -1,11 +1,11 @@
 /** themis device take-over */
 import { pinnedIn } from '../../../runtime/io/index.ts';
 import { takeOverFolder } from '../../../store/core/index.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { storeFolder } from '../common/with-store.ts';
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const { settings } = context;
   const folder = pinnedIn(storeFolder(context));
   const given = [...settings.list('devices'), ...settings.list('spares')];

@@ -1,7 +1,7 @@
 /** The doctor's disk checks: file system, free space, and the cost of a sync. */
 import { GiB, MiB } from '../../../runtime/base/index.ts';
 import { type FileSystem, unlessRefused } from '../../../runtime/io/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { readWholeFile } from '../common/read-file.ts';
 import { bytesText, durationText } from '../text/units-text.ts';
 import { type Finding, fail, good, warn } from './finding.ts';
@@ -13,7 +13,7 @@ const slowSyncMs = 20;
 /** No medium syncs this fast; a disk that appears to has skipped the sync. */
 const impossibleSyncMs = 0.003;
 
-export async function examineDisk(context: CommandContext, folder: string): Promise<Finding[]> {
+export async function examineDisk(context: CliContext, folder: string): Promise<Finding[]> {
   const { fileSystem } = context.environment;
   const costs = await measureSyncs(context, folder);
   const place = [fileSystemFinding(fileSystem, folder), spaceFinding(fileSystem, folder)];

@@ -50,14 +50,14 @@ import {
   migrateInMemory,
   openFolder,
 } from '../../../store/core/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { kindOfFolder } from '../common/with-store.ts';
 import { bytesText } from '../text/units-text.ts';
 import { checkDevices } from './device-checks.ts';
 import { type Finding, fail, good, warn } from './finding.ts';
 
 /** Blocks the event loop, so from here on a signal exits the process at once. */
-export async function examineFolder(context: CommandContext, folder: string): Promise<Finding[]> {
+export async function examineFolder(context: CliContext, folder: string): Promise<Finding[]> {
   const { fileSystem, exitOnSignal } = context.environment;
   exitOnSignal();
   const found = inspectFolder(fileSystem, folder);
@@ -76,7 +76,7 @@ export async function examineFolder(context: CommandContext, folder: string): Pr
 }
 
 async function checkFolder(
-  context: CommandContext,
+  context: CliContext,
   folder: string,
   isCluster: boolean,
 ): Promise<Finding[]> {
@@ -110,7 +110,7 @@ async function lockToLook(folder: string, kernel: string | undefined): Promise<F
 }
 
 /** The files of an open store keep changing, so this queries its process instead. */
-async function checkInUse({ environment }: CommandContext, folder: string): Promise<Finding> {
+async function checkInUse({ environment }: CliContext, folder: string): Promise<Finding> {
   try {
     const store = await environment.attachStore(folder);
     if (typeof store === 'string')
@@ -126,7 +126,7 @@ async function checkInUse({ environment }: CommandContext, folder: string): Prom
 }
 
 interface Check {
-  readonly context: CommandContext;
+  readonly context: CliContext;
   readonly folder: string;
   readonly files: FileSystem;
   readonly kernel: LoadedKernel;

@@ -8,14 +8,14 @@ import {
   loadCodingKernel,
   loadKernel,
 } from '../../../runtime/kernel/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { bytesText } from '../text/units-text.ts';
 import { type Finding, fail, good, warn } from './finding.ts';
 
 const memoryBytesWarn = 1 * GiB;
 const uvThreadsDefault = 4;
 
-export function examineMachine(context: CommandContext): Finding[] {
+export function examineMachine(context: CliContext): Finding[] {
   const { env } = context.environment;
   return [
     good('Node.js', process.version),

@@ -1,6 +1,6 @@
 /** themis doctor: findings about the machine and, with --dir, about a store. */
 
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { kindOfFolder, throwIfAborted } from '../common/with-store.ts';
 import { escapedText } from '../text/escapes.ts';
@@ -11,7 +11,7 @@ import { type Finding, type Verdict, worst } from './finding.ts';
 import { examineFolder } from './folder-checks.ts';
 import { examineMachine } from './machine.ts';
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const { settings, environment, terminal } = context;
   const given = settings.text('dir');
   const folder = given === null ? null : absolute(context, given);

@@ -16,7 +16,7 @@ import {
   setImmediate,
   writeSmallFile,
 } from '../../../runtime/io/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { throwIfAborted } from '../common/with-store.ts';
 import { LatencyRecorder } from '../text/latency.ts';
 
@@ -33,7 +33,7 @@ const writes = 100;
 /** Time limit of one mode, for very slow disks. */
 const modeMsMax = 5000;
 
-export async function measureSyncs(context: CommandContext, folder: string): Promise<SyncCost[]> {
+export async function measureSyncs(context: CliContext, folder: string): Promise<SyncCost[]> {
   const { fileSystem } = context.environment;
   const path = join(folder, `doctor-${process.pid}.tmp`);
   const costs: SyncCost[] = [];
@@ -51,11 +51,7 @@ export async function measureSyncs(context: CommandContext, folder: string): Pro
   return costs;
 }
 
-async function costOf(
-  context: CommandContext,
-  path: string,
-  mode: MeasuredMode,
-): Promise<SyncCost> {
+async function costOf(context: CliContext, path: string, mode: MeasuredMode): Promise<SyncCost> {
   let file: FileHandle;
   try {
     file = context.environment.fileSystem.open(path, { access: 'read-write', sync: modes[mode] });
@@ -70,7 +66,7 @@ async function costOf(
   }
 }
 
-async function measure(context: CommandContext, file: FileHandle, mode: MeasuredMode) {
+async function measure(context: CliContext, file: FileHandle, mode: MeasuredMode) {
   const { clock } = context.environment;
   const latency = new LatencyRecorder();
   const block = alignedBytes(blockBytes).fill(0x5a);

@@ -1,5 +1,5 @@
 /** The commands `themis lease ...`, as data. */
-import type { Command } from '../common/command.ts';
+import type { CliCommand } from '../common/command.ts';
 import { dataCommand } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 
@@ -28,4 +28,4 @@ const show = dataCommand('lease show', async () => (await import('./run.ts')).sh
   exits: [exitCodes.notFound],
 });
 
-export const leaseCommands: readonly Command[] = [list, show];
+export const leaseCommands: readonly CliCommand[] = [list, show];

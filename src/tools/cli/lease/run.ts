@@ -2,18 +2,18 @@
 
 import type { LeaseStatus } from '../../../protocols/leases/index.ts';
 import { ThemisError } from '../../../runtime/base/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { queryStore } from '../common/with-store.ts';
 import { renderTable } from '../text/table.ts';
 
 const columns = ['NAME', 'HOLDER', 'TOKEN', 'EXPIRES IN', 'WAITING'];
 
-export async function list(context: CommandContext): Promise<Answer> {
+export async function list(context: CliContext): Promise<Answer> {
   const leases = await queryStore(context, (store) => store.leases.list());
   return { value: leases, text: leases.length === 0 ? 'No lease is held.' : tableOf(leases) };
 }
 
-export async function show(context: CommandContext): Promise<Answer> {
+export async function show(context: CliContext): Promise<Answer> {
   const [name = ''] = context.words;
   const lease = await queryStore(context, (store) => store.leases.get(name));
   if (lease !== undefined) return { value: lease, text: tableOf([lease]) };

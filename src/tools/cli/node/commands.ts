@@ -1,6 +1,6 @@
 /** The commands for running a long-lived node, as data. */
 
-import type { Command } from '../common/command.ts';
+import type { CliCommand } from '../common/command.ts';
 import { command } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { nodeFlags } from './flags.ts';
@@ -28,7 +28,7 @@ const node = command('node', async () => (await import('./run.ts')).run, {
   isOfNode: true,
 });
 
-const config: Command = {
+const config: CliCommand = {
   path: ['config'],
   summary: 'show the settings of a node, and where each comes from',
   about:
@@ -46,4 +46,4 @@ const config: Command = {
   load: async () => (await import('./config.ts')).run,
 };
 
-export const nodeCommands: readonly Command[] = [node, config];
+export const nodeCommands: readonly CliCommand[] = [node, config];

@@ -1,12 +1,12 @@
 /** themis config: every setting of a node, and where its value comes from. */
 import { withoutSecrets } from '../../../runtime/base/index.ts';
 import { validateOptions } from '../../../runtime/config/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { dirFlag } from '../common/global-flags.ts';
 import { renderTable } from '../text/table.ts';
 import { nodeFlags } from './flags.ts';
 
-export async function run({ settings }: CommandContext): Promise<Answer> {
+export async function run({ settings }: CliContext): Promise<Answer> {
   const slo = settings.text('slo');
   // Other flags were checked as they were parsed.
   if (slo) validateOptions('.', { slo });

@@ -5,14 +5,14 @@ import { hostPortOf, usageError } from '../../../runtime/base/index.ts';
 import { archiveOptionNames, isUrl } from '../../../runtime/config/index.ts';
 import { nodeFileName } from '../../../store/core/index.ts';
 import { certificatesOf } from '../common/certificates-of.ts';
-import { absolute, type CommandContext } from '../common/command.ts';
+import { absolute, type CliContext } from '../common/command.ts';
 import { engineOptions } from '../common/engine-flags.ts';
 import { storeFolder } from '../common/with-store.ts';
 import { failoverOptions } from './failover-flags.ts';
 import { nodeEngineFlags } from './flags.ts';
 
 /** Throws THEMIS_USAGE for missing settings; the node validates the values. */
-export function nodeOptions(context: CommandContext): NodeOptions {
+export function nodeOptions(context: CliContext): NodeOptions {
   const { settings } = context;
   const engine: NodeStoreOptions = {
     ...engineOptions(settings, nodeEngineFlags),
@@ -39,7 +39,7 @@ export function nodeOptions(context: CommandContext): NodeOptions {
 }
 
 /** If `$PEERS` is unset in `--peers "$PEERS"`, each new node would bootstrap its own cluster. */
-function peersOf(context: CommandContext): string[] | undefined {
+function peersOf(context: CliContext): string[] | undefined {
   const { settings, environment } = context;
   const [peers, place] = [settings.list('peers'), settings.place('peers')];
   if (peers.length > 0) return peers;
@@ -49,7 +49,7 @@ function peersOf(context: CommandContext): string[] | undefined {
 }
 
 /** Paths are absolute, since later starts reuse them. An empty value overrides the last start's. */
-function archiveOf(context: CommandContext): NodeStoreOptions {
+function archiveOf(context: CliContext): NodeStoreOptions {
   const { settings } = context;
   const [archive, keyFile] = [settings.text('archive'), settings.text('archiveKeyFile')];
   if (archive === '')
@@ -61,7 +61,7 @@ function archiveOf(context: CommandContext): NodeStoreOptions {
 }
 
 /** The address that answers probes: `9101`, `127.0.0.1:9101`; null for none. */
-export function httpAddress({ settings }: CommandContext): ReturnType<typeof hostPortOf> {
+export function httpAddress({ settings }: CliContext): ReturnType<typeof hostPortOf> {
   const text = settings.text('http');
   if (text === null || text === '') return null;
   const address = hostPortOf(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text);

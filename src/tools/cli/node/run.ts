@@ -27,7 +27,7 @@ import {
   within,
 } from '../../../runtime/io/index.ts';
 import { archiveNoteName } from '../../../store/core/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { untilSignal } from '../common/with-store.ts';
 import { type Pair, renderPairs } from '../text/table.ts';
 import { printable } from '../text/text-width.ts';
@@ -46,7 +46,7 @@ interface Observers {
   readonly manager: ServiceManager;
 }
 
-export async function run(context: CommandContext): Promise<void> {
+export async function run(context: CliContext): Promise<void> {
   const { environment, settings } = context;
   const report = reporter(context);
   const callFailed = (failure: CallFailure): void => {
@@ -104,7 +104,7 @@ export async function run(context: CommandContext): Promise<void> {
 }
 
 /** `startNode` refuses to go on without the archive that the folder remembers. */
-function endArchiveIfAsked({ environment, settings }: CommandContext, options: NodeOptions): void {
+function endArchiveIfAsked({ environment, settings }: CliContext, options: NodeOptions): void {
   const isAsked = settings.text('archive') === '' || settings.value('forgetSettings') === true;
   if (!isAsked || options.engine?.archive !== undefined) return;
   const path = `${options.directory}/${archiveNoteName}`;
@@ -112,7 +112,7 @@ function endArchiveIfAsked({ environment, settings }: CommandContext, options: N
 }
 
 /** Saves the settings of a node that has served, so that later starts need only `--dir`. */
-function remember({ environment, settings }: CommandContext, options: NodeOptions, access: object) {
+function remember({ environment, settings }: CliContext, options: NodeOptions, access: object) {
   const { directory, zone, leadLast, announce, engine } = options;
   keepSettings(environment.fileSystem, directory, {
     dir: directory,
@@ -239,7 +239,7 @@ interface ReportedEvent {
 type Report = (event: ReportedEvent, text: string) => void;
 
 /** Output of a running node: lines for people, or one JSON object a line (`--log json`). */
-function reporter({ terminal, isJson, environment, settings }: CommandContext): Report {
+function reporter({ terminal, isJson, environment, settings }: CliContext): Report {
   const least = settings.text('logLevel') as EventLevel;
   return ({ level = 'info', ...event }, text) => {
     if (!isAtLeast(level, least)) return;

@@ -7,7 +7,7 @@
 import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { harmless } from '../../../runtime/base/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 
 export type ServiceManager = ReturnType<typeof serviceManager>;
 
@@ -20,7 +20,7 @@ const relayScript = `
     if [ $? -eq ${notFound} ]; then exit ${notFound}; fi
   done`;
 
-export function serviceManager({ environment: { env, timers }, terminal }: CommandContext) {
+export function serviceManager({ environment: { env, timers }, terminal }: CliContext) {
   let isEnabled = (env['NOTIFY_SOCKET'] ?? '') !== '';
   let relay: Socket | null = null;
   const disable = (why: string): void => {

@@ -1,10 +1,10 @@
 /** The commands `themis object ...`, as data. */
-import type { Command, CommandArgument } from '../common/command.ts';
+import type { CliArgument, CliCommand } from '../common/command.ts';
 import { dataCommand } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { keyArgument, keyEncodingFlag, rangeFlags } from '../common/shared-flags.ts';
 
-function fileArgument(description: string): CommandArgument {
+function fileArgument(description: string): CliArgument {
   return { name: 'file', description, isOptional: true };
 }
 
@@ -79,4 +79,4 @@ const stat = dataCommand('object stat', async () => (await import('./run.ts')).s
   exits: [exitCodes.notFound],
 });
 
-export const objectCommands: readonly Command[] = [put, get, list, stat];
+export const objectCommands: readonly CliCommand[] = [put, get, list, stat];

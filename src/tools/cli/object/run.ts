@@ -3,7 +3,7 @@
 import type { Themis } from '../../../api/database/index.ts';
 import { countText, plural, usageError } from '../../../runtime/base/index.ts';
 import type { ValueLayout } from '../../../store/contract/index.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { encodeBytes } from '../common/encoding.ts';
 import { keyEncodingOf, namedKey, statOf } from '../common/key-argument.ts';
 import { listEntries, rangeOf } from '../common/key-range.ts';
@@ -17,7 +17,7 @@ import { bytesText, durationText, throughputText } from '../text/units-text.ts';
 import { byteSpan } from './byte-range.ts';
 import { openTarget } from './target-file.ts';
 
-export async function put(context: CommandContext): Promise<Answer> {
+export async function put(context: CliContext): Promise<Answer> {
   const { terminal } = context;
   const [keyIn, [word]] = [namedKey(context), context.words];
   const file = context.words[1] ?? '-';
@@ -46,7 +46,7 @@ export async function put(context: CommandContext): Promise<Answer> {
 }
 
 /** The file is renamed into place when complete, so an interrupted get keeps the old one. */
-export async function get(context: CommandContext): Promise<Answer | undefined> {
+export async function get(context: CliContext): Promise<Answer | undefined> {
   const { environment, isJson, settings, terminal, words } = context;
   const keyIn = namedKey(context);
   const file = words[1] ?? '-';
@@ -84,7 +84,7 @@ export async function get(context: CommandContext): Promise<Answer | undefined> 
 /** Columns of fixed width: lines are printed as they are found, however many there are. */
 const widths = { size: 10, kept: 10, fragments: 14 } as const;
 
-export async function list(context: CommandContext): Promise<void> {
+export async function list(context: CliContext): Promise<void> {
   const range = rangeOf(context);
   const { terminal, isJson } = context;
   await readStore(context, async (store) => {
@@ -101,7 +101,7 @@ export async function list(context: CommandContext): Promise<void> {
   });
 }
 
-function lineOf(context: CommandContext, key: Uint8Array, stat: ValueLayout): string {
+function lineOf(context: CliContext, key: Uint8Array, stat: ValueLayout): string {
   const wanted = keyEncodingOf(context);
   const { text, encoding: keyEncoding } = encodeBytes(key, wanted);
   if (context.isJson)
@@ -121,7 +121,7 @@ function columns(size: string, kept: string, fragments: string, key: string): st
   return cells.join('  ');
 }
 
-export async function stat(context: CommandContext): Promise<Answer> {
+export async function stat(context: CliContext): Promise<Answer> {
   const [keyIn, [key = '']] = [namedKey(context), context.words];
   const stat = await readStore(context, async (store) => statOf(store, await keyIn(store)));
   return {

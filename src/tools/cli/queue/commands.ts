@@ -1,5 +1,5 @@
 /** The commands `themis queue ...`, as data. */
-import type { Command } from '../common/command.ts';
+import type { CliCommand } from '../common/command.ts';
 import { dataCommand } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { statusChoices } from './statuses.ts';
@@ -81,4 +81,4 @@ const remove = dataCommand('queue remove', async () => (await import('./run.ts')
   exits: [exitCodes.notFound],
 });
 
-export const queueCommands: readonly Command[] = [list, jobs, show, retry, remove];
+export const queueCommands: readonly CliCommand[] = [list, jobs, show, retry, remove];

@@ -7,7 +7,7 @@ import {
   type QueueStats,
 } from '../../../modules/queue/index.ts';
 import { ThemisError, toTagged, usageError } from '../../../runtime/base/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { queryStore, throwIfAborted, withStore } from '../common/with-store.ts';
 import { renderTable } from '../text/table.ts';
 import { printable } from '../text/text-width.ts';
@@ -16,7 +16,7 @@ import { statusChoices } from './statuses.ts';
 
 const errorColumns = 80;
 
-export function list(context: CommandContext): Promise<Answer> {
+export function list(context: CliContext): Promise<Answer> {
   // The counts outlast the store's owner, which may never stay for a whole list.
   const counted = new Map<string, QueueStats>();
   let names: string[] | undefined;
@@ -39,7 +39,7 @@ export function list(context: CommandContext): Promise<Answer> {
   });
 }
 
-export function jobs(context: CommandContext): Promise<Answer> {
+export function jobs(context: CliContext): Promise<Answer> {
   const { settings, words, signal } = context;
   const statuses = statusChoices.filter((one) => one === (settings.text('status') ?? one));
   return queryStore(context, async (store) => {
@@ -56,7 +56,7 @@ export function jobs(context: CommandContext): Promise<Answer> {
   });
 }
 
-export function show(context: CommandContext): Promise<Answer> {
+export function show(context: CliContext): Promise<Answer> {
   const [name = '', id = ''] = context.words;
   return queryStore(context, async (store) => {
     const queue = openQueue(store, name);
@@ -71,7 +71,7 @@ export function show(context: CommandContext): Promise<Answer> {
   });
 }
 
-export function retry(context: CommandContext): Promise<Answer> {
+export function retry(context: CliContext): Promise<Answer> {
   const [name = '', id = ''] = context.words;
   return withStore(context, async (store) => {
     const queue = openQueue(store, name);
@@ -83,7 +83,7 @@ export function retry(context: CommandContext): Promise<Answer> {
   });
 }
 
-export function remove(context: CommandContext): Promise<Answer> {
+export function remove(context: CliContext): Promise<Answer> {
   const [name = '', id = ''] = context.words;
   return withStore(context, async (store) => {
     const queue = openQueue(store, name);
@@ -121,7 +121,7 @@ function safeText(text: string): string {
   return printable(Buffer.from(text));
 }
 
-function noJob({ words: [name, id] }: CommandContext, what: string): ThemisError {
+function noJob({ words: [name, id] }: CliContext, what: string): ThemisError {
   const message = `the queue ${name} has no ${what} ${JSON.stringify(id)}; see themis queue jobs`;
   return new ThemisError('THEMIS_KEY_NOT_FOUND', message);
 }

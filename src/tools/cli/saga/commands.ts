@@ -1,9 +1,9 @@
 /** The commands `themis saga ...`, as data. */
-import type { Command, CommandArgument } from '../common/command.ts';
+import type { CliArgument, CliCommand } from '../common/command.ts';
 import { dataCommand } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 
-const idArgument: CommandArgument = {
+const idArgument: CliArgument = {
   name: 'id',
   description: 'the id of the saga (see themis saga list)',
 };
@@ -45,4 +45,4 @@ const resume = dataCommand('saga resume', async () => (await import('./run.ts'))
   ],
 });
 
-export const sagaCommands: readonly Command[] = [list, show, resume];
+export const sagaCommands: readonly CliCommand[] = [list, show, resume];

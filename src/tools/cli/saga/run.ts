@@ -1,13 +1,13 @@
 /** themis saga list, show and resume. */
 import { escapedLine, ThemisError } from '../../../runtime/base/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { queryStore, withStore } from '../common/with-store.ts';
 import { type Pair, renderPairs, renderTable } from '../text/table.ts';
 
 const titles = ['ID', 'SAGA', 'STATE', 'STEP', 'BEGUN'];
 
-export async function list(context: CommandContext): Promise<Answer> {
+export async function list(context: CliContext): Promise<Answer> {
   const sagas = await queryStore(context, (store) => store.sagas.list({ sublevels: true }));
   if (sagas.length === 0) return { value: sagas, text: 'All sagas have ended.' };
   const rows = sagas.map(({ id, name, state, step, begunMs }) => {
@@ -22,7 +22,7 @@ export async function list(context: CommandContext): Promise<Answer> {
   };
 }
 
-export async function show(context: CommandContext): Promise<Answer> {
+export async function show(context: CliContext): Promise<Answer> {
   const [id = ''] = context.words;
   const saga = await queryStore(context, (store) => store.sagas.get(id));
   if (saga === undefined) {
@@ -45,7 +45,7 @@ export async function show(context: CommandContext): Promise<Answer> {
   return { value: saga, text: renderPairs(pairs, context.terminal.columns) };
 }
 
-export async function resume(context: CommandContext): Promise<Answer> {
+export async function resume(context: CliContext): Promise<Answer> {
   const [id = ''] = context.words;
   const saga = await withStore(context, (store) => store.sagas.resume(id));
   const text = `${id} goes on with ${saga.step} where ${saga.name} is registered`;

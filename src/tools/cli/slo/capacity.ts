@@ -2,7 +2,7 @@
 
 import { countText, plural } from '../../../runtime/base/index.ts';
 import { type CapacityReport, capacityOf } from '../../../runtime/slo/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { type Pair, renderPairs, renderTable } from '../text/table.ts';
 import { printable } from '../text/text-width.ts';
 import { bytesText, durationText, spanText } from '../text/units-text.ts';
@@ -15,7 +15,7 @@ const limitNames = {
   event_loop: 'event loop 70 % busy',
 } as const;
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const { settings, terminal } = context;
   const load = {
     readsPerSecond: settings.number('reads') ?? undefined,

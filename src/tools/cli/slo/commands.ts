@@ -1,5 +1,5 @@
 /** The commands `themis slo` and `themis capacity`, as data. */
-import type { Command } from '../common/command.ts';
+import type { CliCommand } from '../common/command.ts';
 import { storeCommand } from '../common/define-command.ts';
 import type { Flag } from '../common/flag.ts';
 import { reportSeconds } from './report-windows.ts';
@@ -63,6 +63,6 @@ const capacity = storeCommand('capacity', async () => (await import('./capacity.
   ],
 });
 
-export const sloCommands: readonly Command[] = [slo, capacity].map((command) => {
+export const sloCommands: readonly CliCommand[] = [slo, capacity].map((command) => {
   return { ...command, isOfNode: true };
 });

@@ -1,11 +1,11 @@
 /** The source of a command's measurements: nodes (no majority needed) or a store. */
 import type { Themis } from '../../../api/database/index.ts';
 import type { Observable } from '../../../runtime/slo/index.ts';
-import type { CommandContext } from '../common/command.ts';
+import type { CliContext } from '../common/command.ts';
 import { noteUnused, readStore } from '../common/with-store.ts';
 
 export async function withObserved<T>(
-  context: CommandContext,
+  context: CliContext,
   ofNodes: (nodes: Observable) => Promise<T>,
   ofStore: (store: Themis) => Promise<T>,
 ): Promise<T> {

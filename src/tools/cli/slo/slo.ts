@@ -3,14 +3,14 @@
 import { join } from 'node:path';
 import { coded, makeWithParents } from '../../../runtime/io/index.ts';
 import { type SloReport, sloOf } from '../../../runtime/slo/index.ts';
-import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { writeText } from '../object/target-file.ts';
 import { withObserved } from './observed.ts';
 import { reportSeconds } from './report-windows.ts';
 import { sloText } from './slo-text.ts';
 
-export async function run(context: CommandContext): Promise<Answer> {
+export async function run(context: CliContext): Promise<Answer> {
   const { settings } = context;
   const windowSeconds = reportSeconds[settings.text('report') ?? ''];
   const report = await withObserved(
@@ -28,7 +28,7 @@ export async function run(context: CommandContext): Promise<Answer> {
 }
 
 /** Returns the paths. The time in their names is in UTC. */
-function write(context: CommandContext, folder: string, report: SloReport): string[] {
+function write(context: CliContext, folder: string, report: SloReport): string[] {
   const { fileSystem } = context.environment;
   const time = new Date(report.timestamp).toISOString().slice(0, 19).replace(/[-:]/g, '');
   const path = join(folder, `slo_report_${time.replace('T', '_')}`);

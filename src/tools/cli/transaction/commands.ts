@@ -1,9 +1,9 @@
 /** The commands `themis transaction ...`, as data. */
-import type { Command, CommandArgument } from '../common/command.ts';
+import type { CliArgument, CliCommand } from '../common/command.ts';
 import { storeCommand } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 
-const idArgument: CommandArgument = {
+const idArgument: CliArgument = {
   name: 'id',
   description: 'the id of the transaction (see themis transaction list)',
 };
@@ -50,4 +50,4 @@ const resolve = storeCommand(
   },
 );
 
-export const transactionCommands: readonly Command[] = [list, show, resolve];
+export const transactionCommands: readonly CliCommand[] = [list, show, resolve];

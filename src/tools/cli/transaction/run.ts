@@ -1,13 +1,13 @@
 /** themis transaction list, show and resolve. */
 import { ThemisError } from '../../../runtime/base/index.ts';
-import type { Answer, CommandContext } from '../common/command.ts';
+import type { Answer, CliContext } from '../common/command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import { queryStore, withStore } from '../common/with-store.ts';
 import { renderPairs, renderTable } from '../text/table.ts';
 
 const titles = ['ID', 'PROTOCOL', 'STATE', 'SHARDS', 'AGE', 'WAITING'];
 
-export async function list(context: CommandContext): Promise<Answer> {
+export async function list(context: CliContext): Promise<Answer> {
   const transactions = await queryStore(context, (store) => {
     return store.transactions.list({ allowEmpty: true });
   });
@@ -26,7 +26,7 @@ export async function list(context: CommandContext): Promise<Answer> {
   return { value: transactions, text, exitCode: exitCodes.unhealthy };
 }
 
-export async function show(context: CommandContext): Promise<Answer> {
+export async function show(context: CliContext): Promise<Answer> {
   const [id = ''] = context.words;
   const transaction = await queryStore(context, (store) => store.transactions.get(id));
   if (transaction === undefined) {
@@ -48,7 +48,7 @@ export async function show(context: CommandContext): Promise<Answer> {
   return { value: transaction, text };
 }
 
-export async function resolve(context: CommandContext): Promise<Answer> {
+export async function resolve(context: CliContext): Promise<Answer> {
   const [id = ''] = context.words;
   const [outcome, { missingShards }] = await withStore(context, async ({ transactions }) => {
     return [await transactions.resolve(id), await transactions.list({ allowEmpty: true })] as const;

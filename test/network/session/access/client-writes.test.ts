@@ -14,7 +14,10 @@ import { codeOf, isBytes, latin1 } from '../../../../src/runtime/base/index.ts';
 import { limits } from '../../../../src/runtime/config/index.ts';
 import * as reservedKeys from '../../../../src/storage/state/records/reserved-keys.ts';
 import { floorAbove } from '../../../../src/storage/state/records/version-floor.ts';
-import { haveSameCommands, originPoint } from '../../../../src/store/backup/archive/history.ts';
+import {
+  haveSameCommands,
+  originPoint,
+} from '../../../../src/store/backup/archive/log-checksums.ts';
 import { lineageKey, lineageOf, lineageWrite } from '../../../../src/store/backup/lineage.ts';
 import {
   decodeRestore,

@@ -5,8 +5,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/api/database/index.ts';
 import { KiB, must } from '../../../../src/runtime/base/index.ts';
-import { commandOf } from '../../../../src/store/backup/archive/runs.ts';
 import { appendSegment, readHead } from '../../../../src/store/backup/archive/segments.ts';
+import { commandOf } from '../../../../src/store/backup/archive/sorted-runs.ts';
 import {
   openArchive,
   parseTime,

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, must } from '../../../../src/runtime/base/index.ts';
 import { limits } from '../../../../src/runtime/config/index.ts';
-import { commandOf } from '../../../../src/store/backup/archive/runs.ts';
+import { commandOf } from '../../../../src/store/backup/archive/sorted-runs.ts';
 import { TailPages } from '../../../../src/store/core/shard/tail-pages.ts';
 import { ChangePageBuilder, commitsOf } from '../../../../src/store/watch/index.ts';
 

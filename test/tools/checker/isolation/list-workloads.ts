@@ -3,7 +3,7 @@
 import type { Anomaly } from '../../../../src/tools/checker/isolation/anomaly.ts';
 import { findAnomalies } from '../../../../src/tools/checker/isolation/check.ts';
 import type { ListStep, ListSteps } from '../../../../src/tools/checker/isolation/transactions.ts';
-import { HistoryRecorder } from '../../../../src/tools/checker/linearizability/history-recorder.ts';
+import { ClientRecorder } from '../../../../src/tools/checker/linearizability/client-recorder.ts';
 import { concurrent, transactionsOf } from '../verdicts.ts';
 import {
   type Load,
@@ -67,7 +67,7 @@ async function runLists(
 ): Promise<Anomaly[]> {
   const { clients } = load;
   let time = 0;
-  const recorder = new HistoryRecorder<ListSteps, ListSteps>(() => time++);
+  const recorder = new ClientRecorder<ListSteps, ListSteps>(() => time++);
   const processes = Array.from({ length: clients }, (_, client) => client);
   let nextProcess = clients;
   const keys = new Set<string>();

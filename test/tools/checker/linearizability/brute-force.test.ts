@@ -7,7 +7,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.ts';
 import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.ts';
-import type { OperationOutcome } from '../../../../src/tools/checker/linearizability/history.ts';
+import type { OperationOutcome } from '../../../../src/tools/checker/linearizability/client-history.ts';
 import type {
   KeyValueInput,
   KeyValueOperation,

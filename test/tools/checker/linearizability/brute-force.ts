@@ -2,7 +2,7 @@
  * The definition itself, for tiny histories: every order of the answered operations and of any
  * of the open ones is tried, one real-time rule and a plain store decide.
  */
-import type { RecordedOperation } from '../../../../src/tools/checker/linearizability/history.ts';
+import type { RecordedOperation } from '../../../../src/tools/checker/linearizability/client-history.ts';
 import type {
   KeyValueInput,
   KeyValueOutput,

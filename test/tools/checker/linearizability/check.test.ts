@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { seededRandom } from '../../../../src/runtime/io/index.ts';
 import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.ts';
-import { operationsOf } from '../../../../src/tools/checker/linearizability/history.ts';
+import { operationsOf } from '../../../../src/tools/checker/linearizability/client-history.ts';
 import type {
   KeyValueInput,
   KeyValueOperation,

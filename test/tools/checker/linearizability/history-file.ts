@@ -9,9 +9,9 @@
  */
 import { assert, must } from '../../../../src/runtime/base/index.ts';
 import type {
-  History,
-  HistoryEvent,
-} from '../../../../src/tools/checker/linearizability/history.ts';
+  ClientEvent,
+  ClientHistory,
+} from '../../../../src/tools/checker/linearizability/client-history.ts';
 import type {
   KeyValue,
   KeyValueInput,
@@ -43,7 +43,7 @@ export interface HistoryCodec<Input, Output> {
 /** For events as they come; their lines are one file. */
 export function lineWriter<Input, Output>(
   codec: HistoryCodec<Input, Output>,
-): (event: HistoryEvent<Input, Output>) => string {
+): (event: ClientEvent<Input, Output>) => string {
   const running = new Map<number, Input>();
   let index = 0;
   return (event) => {
@@ -62,7 +62,7 @@ export function lineWriter<Input, Output>(
 
 export function historyToLines<Input, Output>(
   codec: HistoryCodec<Input, Output>,
-  history: History<Input, Output>,
+  history: ClientHistory<Input, Output>,
 ): string {
   return history.map(lineWriter(codec)).join('');
 }
@@ -71,7 +71,7 @@ export function historyToLines<Input, Output>(
 export function historyFromLines<Input, Output>(
   codec: HistoryCodec<Input, Output>,
   text: string,
-): HistoryEvent<Input, Output>[] {
+): ClientEvent<Input, Output>[] {
   const running = new Map<number, Input>();
   const lines = text.slice(0, text.lastIndexOf('\n') + 1).split('\n');
   return lines

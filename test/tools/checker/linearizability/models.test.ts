@@ -1,7 +1,7 @@
 /** Checks the answers that the model of the store accepts. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { OperationOutcome } from '../../../../src/tools/checker/linearizability/history.ts';
+import type { OperationOutcome } from '../../../../src/tools/checker/linearizability/client-history.ts';
 import {
   describe,
   isObservation,

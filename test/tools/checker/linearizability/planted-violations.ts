@@ -8,7 +8,7 @@ import type { RandomStream } from '../../../../src/runtime/io/index.ts';
 import {
   operationsOf,
   type RecordedOperation,
-} from '../../../../src/tools/checker/linearizability/history.ts';
+} from '../../../../src/tools/checker/linearizability/client-history.ts';
 import type {
   KeyValue,
   KeyValueInput,

@@ -1,7 +1,7 @@
 /** The readers of published histories; the suite `histories` checks the histories themselves. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { operationsOf } from '../../../../src/tools/checker/linearizability/history.ts';
+import { operationsOf } from '../../../../src/tools/checker/linearizability/client-history.ts';
 import { checkPublished, parseKeyValueEdn, parseRegisterLog } from './published-histories.ts';
 
 const lines = (...texts: readonly string[]): string =>

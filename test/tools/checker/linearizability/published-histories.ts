@@ -11,9 +11,9 @@ import {
   type LinearizabilityVerdict,
 } from '../../../../src/tools/checker/linearizability/check.ts';
 import {
-  type HistoryEvent,
+  type ClientEvent,
   operationsOf,
-} from '../../../../src/tools/checker/linearizability/history.ts';
+} from '../../../../src/tools/checker/linearizability/client-history.ts';
 import type {
   KeyValue,
   KeyValueInput,
@@ -26,7 +26,7 @@ export function checkPublished(file: string, text: string): LinearizabilityVerdi
   return checkLinearizability(operationsOf(parse(text)));
 }
 
-type KeyValueEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;
+type KeyValueEvent = ClientEvent<KeyValueInput, KeyValueOutput>;
 
 /** The register is one key, which is absent while the register is nil. */
 export function parseRegisterLog(text: string): KeyValueEvent[] {

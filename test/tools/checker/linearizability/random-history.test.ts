@@ -7,7 +7,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.ts';
 import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.ts';
-import { operationsOf } from '../../../../src/tools/checker/linearizability/history.ts';
+import { operationsOf } from '../../../../src/tools/checker/linearizability/client-history.ts';
 import { testSeed as seed } from '../../../fixtures/test-seed.ts';
 import { mustBeLinearizable } from '../verdicts.ts';
 import { plants } from './planted-violations.ts';

@@ -5,8 +5,8 @@
  */
 
 import type { RandomStream } from '../../../../src/runtime/io/index.ts';
-import type { HistoryEvent } from '../../../../src/tools/checker/linearizability/history.ts';
-import { HistoryRecorder } from '../../../../src/tools/checker/linearizability/history-recorder.ts';
+import type { ClientEvent } from '../../../../src/tools/checker/linearizability/client-history.ts';
+import { ClientRecorder } from '../../../../src/tools/checker/linearizability/client-recorder.ts';
 import type {
   KeyValue,
   KeyValueInput,
@@ -14,7 +14,7 @@ import type {
 } from '../../../../src/tools/checker/linearizability/key-value-model.ts';
 import { PlainStore } from './plain-store.ts';
 
-export type KeyValueEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;
+export type KeyValueEvent = ClientEvent<KeyValueInput, KeyValueOutput>;
 
 export interface HistoryShape {
   readonly operations: number;
@@ -39,7 +39,7 @@ export class RandomHistory {
   readonly #random: RandomStream;
   readonly #shape: HistoryShape;
   readonly #store = new PlainStore();
-  readonly #recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
+  readonly #recorder: ClientRecorder<KeyValueInput, KeyValueOutput>;
   /** Each client's pending call. */
   readonly #calls: (Call | null)[];
   readonly #processes: number[];
@@ -53,7 +53,7 @@ export class RandomHistory {
   constructor(random: RandomStream, shape: HistoryShape) {
     this.#random = random;
     this.#shape = shape;
-    this.#recorder = new HistoryRecorder(() => this.#time++);
+    this.#recorder = new ClientRecorder(() => this.#time++);
     this.#calls = new Array<Call | null>(shape.clients).fill(null);
     this.#processes = Array.from({ length: shape.clients }, (_, at) => at);
     this.#nextProcess = shape.clients;

@@ -8,7 +8,7 @@ import {
   nodeClock,
   nodeFileSystem,
 } from '../../../../src/runtime/io/index.ts';
-import type { CommandContext } from '../../../../src/tools/cli/common/command.ts';
+import type { CliContext } from '../../../../src/tools/cli/common/command.ts';
 import { measureSyncs } from '../../../../src/tools/cli/doctor/sync-cost.ts';
 import { ManualClock, MemoryFileSystem } from '../../../doubles/index.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
@@ -16,7 +16,7 @@ import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 function measured(fileSystem: FileSystem, clock: Clock, folder: string, isAborted = false) {
   const signal = isAborted ? AbortSignal.abort() : new AbortController().signal;
   const parts: unknown = { environment: { fileSystem, clock }, signal };
-  return measureSyncs(parts as CommandContext, folder);
+  return measureSyncs(parts as CliContext, folder);
 }
 
 test('every mode is measured on a real disk, and nothing stays behind', async () => {

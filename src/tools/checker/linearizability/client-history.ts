@@ -11,14 +11,14 @@ interface EventOrigin {
 }
 
 /** `fail`: certainly no effect. `info`: unknown outcome; its process makes no further calls. */
-export type HistoryEvent<Input, Output> = EventOrigin &
+export type ClientEvent<Input, Output> = EventOrigin &
   (
     | { readonly type: 'invoke'; readonly input: Input }
     | { readonly type: 'ok'; readonly output: Output }
     | { readonly type: 'fail' | 'info' }
   );
 
-export type History<Input, Output> = readonly HistoryEvent<Input, Output>[];
+export type ClientHistory<Input, Output> = readonly ClientEvent<Input, Output>[];
 
 /** `open`: it was never answered, and may take effect at any time after its invocation. */
 export type OperationOutcome<Output> =
@@ -36,7 +36,7 @@ export interface RecordedOperation<Input, Output> {
 
 /** Operations by invocation; those that certainly had no effect are left out. */
 export function operationsOf<Input, Output>(
-  history: History<Input, Output>,
+  history: ClientHistory<Input, Output>,
 ): RecordedOperation<Input, Output>[] {
   const operations = new Map<number, RecordedOperation<Input, Output>>();
   const running = new Map<number, number>();
@@ -78,7 +78,7 @@ interface OperationEnd {
  * ties count as concurrent and never cause a false violation.
  */
 export function mergedOperationsOf<Input, Output>(
-  histories: readonly History<Input, Output>[],
+  histories: readonly ClientHistory<Input, Output>[],
 ): RecordedOperation<Input, Output>[] {
   const operations: RecordedOperation<Input, Output>[] = [];
   const ends: OperationEnd[] = [];

@@ -3,11 +3,11 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { seededRandom } from '../../../../src/runtime/io/index.ts';
 import {
-  type HistoryEvent,
+  type ClientEvent,
   mergedOperationsOf,
   operationsOf,
-} from '../../../../src/tools/checker/linearizability/history.ts';
-import { HistoryRecorder } from '../../../../src/tools/checker/linearizability/history-recorder.ts';
+} from '../../../../src/tools/checker/linearizability/client-history.ts';
+import { ClientRecorder } from '../../../../src/tools/checker/linearizability/client-recorder.ts';
 import type {
   KeyValueInput,
   KeyValueOutput,
@@ -23,8 +23,8 @@ import {
 } from './history-file.ts';
 import { RandomHistory } from './random-history.ts';
 
-function recorder(times: Iterator<number>): HistoryRecorder<RegisterInput, RegisterOutput> {
-  return new HistoryRecorder(() => times.next().value ?? Number.NaN);
+function recorder(times: Iterator<number>): ClientRecorder<RegisterInput, RegisterOutput> {
+  return new ClientRecorder(() => times.next().value ?? Number.NaN);
 }
 
 const read = { f: 'read' } as const;
@@ -59,7 +59,7 @@ test('what was answered returns, what was not stays open, what failed is gone', 
 
 test('every event is handed on at once', () => {
   const seen: string[] = [];
-  const history = new HistoryRecorder<RegisterInput, RegisterOutput>(
+  const history = new ClientRecorder<RegisterInput, RegisterOutput>(
     () => 0,
     ({ type }) => seen.push(type),
   );
@@ -118,7 +118,7 @@ function find<T extends { readonly input: unknown }>(items: readonly T[], input:
 
 function assertKept<Input, Output>(
   codec: HistoryCodec<Input, Output>,
-  events: readonly HistoryEvent<Input, Output>[],
+  events: readonly ClientEvent<Input, Output>[],
 ): string {
   const text = historyToLines(codec, events);
   assert.equal(historyFromLines(codec, text), events);

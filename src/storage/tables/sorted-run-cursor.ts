@@ -22,7 +22,7 @@ export function sortedRuns(tables: readonly LiveTable[]): LiveTable[][] {
 }
 
 /** Reads forward through tables that do not overlap, and only the blocks that a seek reaches. */
-export class RunCursor {
+export class SortedRunCursor {
   readonly #folder: string;
   readonly #files: FolderFiles;
   /** Each of the three lists is reversed, so that its next item is its last. */

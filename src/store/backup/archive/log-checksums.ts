@@ -19,7 +19,7 @@ import type { ChangePage } from '../../watch/index.ts';
 /** CRC32C and CRC32. Either alone is blind to a value that ends with its own CRC of that kind. */
 type ChainedSums = readonly [number, number];
 
-export interface HistoryPoint {
+export interface ChecksumPoint {
   /** It covers the log up to this version. */
   readonly upTo: number;
   /** The version of the last write, or that at which the sums began. */
@@ -29,21 +29,21 @@ export interface HistoryPoint {
 }
 
 /** The start of a shard that was split off. Its parent's history covers the entries that it got. */
-export function originPoint(version: number): HistoryPoint {
+export function originPoint(version: number): ChecksumPoint {
   return { upTo: version, written: version, writes: [0, 0], upkeep: [0, 0] };
 }
 
 /** A start for a log whose earlier commands are unknown. No other copy arrives at these sums. */
-export function randomPoint(version: number): HistoryPoint {
+export function randomPoint(version: number): ChecksumPoint {
   const bytes = randomBytes(8);
   return { ...originPoint(version), writes: [bytes.readUInt32LE(0), bytes.readUInt32LE(4)] };
 }
 
-export function haveSameWrites(a: HistoryPoint, b: HistoryPoint): boolean {
+export function haveSameWrites(a: ChecksumPoint, b: ChecksumPoint): boolean {
   return a.written === b.written && areEqual(a.writes, b.writes);
 }
 
-export function haveSameCommands(a: HistoryPoint, b: HistoryPoint): boolean {
+export function haveSameCommands(a: ChecksumPoint, b: ChecksumPoint): boolean {
   return haveSameWrites(a, b) && areEqual(a.upkeep, b.upkeep);
 }
 
@@ -52,11 +52,11 @@ function areEqual(a: ChainedSums, b: ChainedSums): boolean {
 }
 
 /** The sums do not depend on how the log is cut into pages. */
-export class LogHistory {
-  point: HistoryPoint;
+export class LogChecksums {
+  point: ChecksumPoint;
   readonly #kernel: Kernel;
 
-  constructor(kernel: Kernel, point: HistoryPoint) {
+  constructor(kernel: Kernel, point: ChecksumPoint) {
     this.#kernel = kernel;
     this.point = point;
   }

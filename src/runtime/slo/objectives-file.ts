@@ -6,7 +6,7 @@
  *        0     1  newline
  *        1     8  CRC-32 of the JSON, in hexadecimal digits
  *        9     1  space
- *       10     n  a HistoryLine as JSON; tally.ts has the columns of its cells
+ *       10     n  a ObjectivesLine as JSON; tally.ts has the columns of its cells
  *
  * Lines of one process are placed by `afterMs`, which a monotonic clock measured. Only the gap
  * between two processes is taken from the wall clock, and never as negative.
@@ -20,7 +20,7 @@ import { type TallySpan, Windows } from './windows.ts';
 
 export const historyName = 'objectives';
 
-interface HistoryLine {
+interface ObjectivesLine {
   readonly wallMs: number;
   /** Since the previous line; null in the first line of a process. */
   readonly afterMs: number | null;
@@ -31,7 +31,7 @@ interface HistoryLine {
   readonly cells: Cells;
 }
 
-export interface HistoryFileDeps {
+export interface ObjectivesFileDeps {
   readonly path: string;
   readonly files: HostMeter['files'];
   readonly clock: Clock;
@@ -39,7 +39,7 @@ export interface HistoryFileDeps {
   readonly breathe: () => Promise<void>;
 }
 
-export interface LoadedHistory {
+export interface LoadedObjectives {
   readonly windows: Windows;
   readonly damagedLines: number;
   /** How far the wall clock is behind the last line. */
@@ -52,8 +52,8 @@ const sliceLength = 32_768;
 const keptTiers = [1, 2];
 
 /** Invariant: the caller makes one call at a time. Methods reject with the system's errors. */
-export class HistoryFile {
-  readonly #deps: HistoryFileDeps;
+export class ObjectivesFile {
+  readonly #deps: ObjectivesFileDeps;
   /** Monotonic time of this process's last line. */
   #writtenMs: number | null = null;
   #bytesMax: number = limits.sloFileBytes;
@@ -63,7 +63,7 @@ export class HistoryFile {
   /** The two clocks at the start, from which the gap to the earlier process is taken. */
   readonly #start: { readonly wallMs: number; readonly atMs: number };
 
-  constructor(deps: HistoryFileDeps) {
+  constructor(deps: ObjectivesFileDeps) {
     this.#deps = deps;
     this.#start = { wallMs: deps.clock.wallMs(), atMs: deps.clock.monotonicMs() };
   }
@@ -99,14 +99,14 @@ export class HistoryFile {
   }
 
   /** Reads the lines of earlier processes; not after `replace`. */
-  async load(): Promise<LoadedHistory> {
+  async load(): Promise<LoadedObjectives> {
     const { files, path } = this.#deps;
     const bytes = (await files.read(path, limits.sloFileBytesMax)) ?? new Uint8Array(0);
     // A crash may leave zeros where a line was appended.
     const texts = bufferOf(bytes)
       .toString('latin1', 0, this.#earlierBytes)
       .split(/[\n\0]+/);
-    const placed: { readonly line: HistoryLine; readonly atMs: number }[] = [];
+    const placed: { readonly line: ObjectivesLine; readonly atMs: number }[] = [];
     let [damagedLines, lastMs, lastWallMs] = [0, 0, Number.NaN];
     for (const text of texts.filter((one) => one !== '')) {
       await this.#spend(text.length);
@@ -139,7 +139,12 @@ export class HistoryFile {
   }
 }
 
-function lineOf(span: TallySpan, nowMs: number, wallMs: number, after: number | null): HistoryLine {
+function lineOf(
+  span: TallySpan,
+  nowMs: number,
+  wallMs: number,
+  after: number | null,
+): ObjectivesLine {
   return {
     wallMs: Math.round(wallMs),
     afterMs: after === null ? null : Math.round(after),
@@ -152,13 +157,13 @@ function checksumOf(json: string): string {
   return crc32(json).toString(16).padStart(8, '0');
 }
 
-function encoded(line: HistoryLine): string {
+function encoded(line: ObjectivesLine): string {
   const json = JSON.stringify(line);
   return `${checksumOf(json)} ${json}`;
 }
 
-function decoded(text: string): HistoryLine | null {
+function decoded(text: string): ObjectivesLine | null {
   const json = text.slice(9);
   const isIntact = json.startsWith('{') && text.startsWith(checksumOf(json));
-  return isIntact ? (JSON.parse(json) as HistoryLine) : null;
+  return isIntact ? (JSON.parse(json) as ObjectivesLine) : null;
 }

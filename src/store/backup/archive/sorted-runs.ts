@@ -1,6 +1,7 @@
 /**
- * A *run*: operations in the order of their keys, one for each key. It is read in pages, and stored
- * in parts that hold one command each. Bases are runs, and so is a log that a restore has sorted.
+ * A *sorted run*: operations in the order of their keys, one for each key. It is read in pages, and
+ * stored in parts that hold one command each. Bases are runs, and so is a log that a restore has
+ * sorted.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -22,9 +23,9 @@ import { type ArchiveObjects, archiveCorrupt } from './archive-objects.ts';
 import { isReference, manifestIn } from './large-values.ts';
 
 /** No page is empty. The value of a `blob` is a reference: see large-values.ts. */
-export type Run = AsyncIterable<readonly CommandOperation[]>;
+export type SortedRun = AsyncIterable<readonly CommandOperation[]>;
 
-export interface StoredRun {
+export interface StoredSortedRun {
   /** The parts are named `<name>-<index>`. */
   readonly name: string;
   /** The first key of each part, as a Latin-1 string. */
@@ -55,9 +56,9 @@ export function* commandsIn(memory: Uint8Array): Generator<Uint8Array> {
 export async function writeRun(
   to: ArchiveObjects,
   name: string,
-  run: Run,
+  run: SortedRun,
   partBytesMax = limits.archiveObjectBytes,
-): Promise<StoredRun> {
+): Promise<StoredSortedRun> {
   const stored = { name, firstKeys: [] as string[], entries: 0, bytes: 0 };
   let part: CommandOperation[] = [];
   let partBytes = 0;
@@ -82,7 +83,11 @@ export async function writeRun(
 }
 
 /** Reads the parts that may have keys of the range. Throws THEMIS_ARCHIVE_CORRUPT. */
-export async function* readRun(from: ArchiveObjects, run: StoredRun, range: KeyRange = {}): Run {
+export async function* readRun(
+  from: ArchiveObjects,
+  run: StoredSortedRun,
+  range: KeyRange = {},
+): SortedRun {
   const [low, high] = [range.gte ?? range.gt, range.lte ?? range.lt];
   const partOf = (key: Uint8Array): number => {
     return run.firstKeys.findLastIndex((first) => compareBytes(keyOf(first), key) <= 0);
@@ -114,13 +119,14 @@ export async function* readAhead<T>(
 }
 
 /** Merges runs, given oldest first. The newest operation of each key wins. */
-export function mergedRuns(runs: readonly [Run, ...Run[]]): Run {
+export function mergedRuns(runs: readonly [SortedRun, ...SortedRun[]]): SortedRun {
   if (runs.length === 1) return runs[0];
-  const half = (from: number, to?: number) => mergedRuns(runs.slice(from, to) as [Run, ...Run[]]);
+  const half = (from: number, to?: number) =>
+    mergedRuns(runs.slice(from, to) as [SortedRun, ...SortedRun[]]);
   return mergedPair(half(0, runs.length >> 1), half(runs.length >> 1));
 }
 
-async function* mergedPair(olderRun: Run, newerRun: Run): Run {
+async function* mergedPair(olderRun: SortedRun, newerRun: SortedRun): SortedRun {
   const [older, newer] = [olderRun[Symbol.asyncIterator](), newerRun[Symbol.asyncIterator]()];
   let a: readonly CommandOperation[] = [];
   let b: readonly CommandOperation[] = [];

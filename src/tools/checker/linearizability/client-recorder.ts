@@ -3,12 +3,12 @@
  * time; after an unknown outcome it continues under a new process number.
  */
 import { assert, must } from '../../../runtime/base/index.ts';
-import type { HistoryEvent } from './history.ts';
+import type { ClientEvent } from './client-history.ts';
 
-export class HistoryRecorder<Input, Output> {
+export class ClientRecorder<Input, Output> {
   readonly #nanoseconds: () => number;
-  readonly #onEvent: (event: HistoryEvent<Input, Output>) => void;
-  readonly #events: HistoryEvent<Input, Output>[] = [];
+  readonly #onEvent: (event: ClientEvent<Input, Output>) => void;
+  readonly #events: ClientEvent<Input, Output>[] = [];
   /** Process by the number of its unanswered operation. */
   readonly #running = new Map<number, number>();
   readonly #busy = new Set<number>();
@@ -20,7 +20,7 @@ export class HistoryRecorder<Input, Output> {
    */
   constructor(
     nanoseconds: () => number,
-    onEvent: (event: HistoryEvent<Input, Output>) => void = () => undefined,
+    onEvent: (event: ClientEvent<Input, Output>) => void = () => undefined,
   ) {
     this.#nanoseconds = nanoseconds;
     this.#onEvent = onEvent;
@@ -56,7 +56,7 @@ export class HistoryRecorder<Input, Output> {
     this.#add({ process, time: this.#nanoseconds(), type: 'info' });
   }
 
-  events(): readonly HistoryEvent<Input, Output>[] {
+  events(): readonly ClientEvent<Input, Output>[] {
     return this.#events;
   }
 
@@ -66,7 +66,7 @@ export class HistoryRecorder<Input, Output> {
     return process;
   }
 
-  #add(event: HistoryEvent<Input, Output>): void {
+  #add(event: ClientEvent<Input, Output>): void {
     const last = this.#events.at(-1);
     assert(last === undefined || last.time <= event.time, 'time never goes back');
     this.#events.push(event);

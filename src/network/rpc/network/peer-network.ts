@@ -26,7 +26,7 @@ import { type Method, port } from '../server/method.ts';
 import type { ServerCall } from '../server/server-call.ts';
 import { startOf, startText } from '../services/node-start.ts';
 
-export interface GrpcNetworkOptions {
+export interface PeerNetworkOptions {
   readonly client: RpcClient;
   readonly timers: Timers;
   /** Called when this node begins to take part in consensus. */
@@ -38,15 +38,15 @@ export interface GrpcNetworkOptions {
   readonly isExpired: () => boolean;
 }
 
-export class GrpcNetwork implements Network {
-  readonly #options: GrpcNetworkOptions;
-  #transport: GrpcTransport | null = null;
+export class PeerNetwork implements Network {
+  readonly #options: PeerNetworkOptions;
+  #transport: PeerTransport | null = null;
   /** Open streams from each node. An old one may end after its replacement has begun. */
   readonly #streams = new Map<number, number>();
   /** The certificates of the newest stream from each node. */
   readonly #fingerprints = new Map<number, string | undefined>();
 
-  constructor(options: GrpcNetworkOptions) {
+  constructor(options: PeerNetworkOptions) {
     this.#options = options;
   }
 
@@ -63,7 +63,7 @@ export class GrpcNetwork implements Network {
 
   connect(): Transport {
     assert(this.#transport === null, 'a process is one node');
-    this.#transport = new GrpcTransport(this.#options, () => {
+    this.#transport = new PeerTransport(this.#options, () => {
       this.#transport = null;
     });
     return this.#transport;
@@ -103,8 +103,8 @@ interface PeerStreams {
   readonly others: PeerStream;
 }
 
-class GrpcTransport implements Transport {
-  readonly #options: GrpcNetworkOptions;
+class PeerTransport implements Transport {
+  readonly #options: PeerNetworkOptions;
   readonly #places: NodeAddresses;
   readonly #onClose: () => void;
   readonly #unsubscribe: () => void;
@@ -113,7 +113,7 @@ class GrpcTransport implements Transport {
   receiver: Transport['receiver'] = () => undefined;
   disconnected: (node: number) => void = () => undefined;
 
-  constructor(options: GrpcNetworkOptions, onClose: () => void) {
+  constructor(options: PeerNetworkOptions, onClose: () => void) {
     this.#options = options;
     this.#places = options.places();
     this.#onClose = onClose;

@@ -4,7 +4,7 @@
  * after its log is truncated. A copy without that record replays its log from an earlier point.
  *
  *   key    `historyKeysStart`, the branch's id, "/", the group
- *   value  JSON: HistoryRecord
+ *   value  JSON: ChecksumRecord
  *
  * No log leads to the first point of a chain, and of two leaders that both begin one, either may
  * write the last record while the other writes the segment. So a leader records that point under a
@@ -27,13 +27,13 @@ import {
 import type { WatchedLogs } from '../../watch/index.ts';
 import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.ts';
 import {
-  type HistoryPoint,
+  type ChecksumPoint,
   haveSameCommands,
   haveSameWrites,
-  LogHistory,
+  LogChecksums,
   originPoint,
   randomPoint,
-} from './history.ts';
+} from './log-checksums.ts';
 import {
   type ArchiveHeader,
   type ArchiveSegment,
@@ -53,11 +53,11 @@ export type Standing = 'continues' | 'equal' | 'newer' | 'lacks';
 
 export type GroupPoint = Pick<ShardProgress, 'group' | 'history'>;
 
-interface HistoryRecord {
+interface ChecksumRecord {
   /** The archive's newest segment when the record was written. */
   readonly segment: number;
   /** The last two are the points of that segment and of the next, which may never be written. */
-  readonly points: readonly HistoryPoint[];
+  readonly points: readonly ChecksumPoint[];
   /** Whether the archive has ever had a base of this store. Absent if it was not recorded. */
   readonly hadBase?: boolean;
 }
@@ -66,13 +66,13 @@ interface HistoryRecord {
 const termSlots = 13;
 
 /** The known points of one shard's own log. */
-class OwnHistory {
+class OwnChecksums {
   /** The points from which a comparison may replay the log. */
-  points: HistoryPoint[] = [];
+  points: ChecksumPoint[] = [];
   /** A point that has the same writes as the archive. */
-  shared: HistoryPoint | null = null;
+  shared: ChecksumPoint | null = null;
   /** The newest point that is recorded in the shard. */
-  recorded: HistoryPoint | null = null;
+  recorded: ChecksumPoint | null = null;
   /** As it is recorded in the shard. */
   hadBase = false;
   /** The records whose points were added since `points` was last replaced. */
@@ -94,9 +94,9 @@ export function newestPoints(logs: WatchedLogs): Promise<GroupPoint[]> {
 }
 
 /** Begins the histories of a restored store in a branch whose head is `segment`. */
-export async function beginHistories(logs: WatchedLogs, archiveId: string, segment: number) {
+export async function beginChecksums(logs: WatchedLogs, archiveId: string, segment: number) {
   const begun = (await newestPoints(logs)).map(async ({ group, history }) => {
-    const record: HistoryRecord = { segment, points: [history], hadBase: true };
+    const record: ChecksumRecord = { segment, points: [history], hadBase: true };
     await logs.writeRecord(group, keyOf(archiveId, group), Buffer.from(JSON.stringify(record)));
     return { group, marked: history.upTo, history };
   });
@@ -129,17 +129,17 @@ function provesBase([, value]: StoreEntry): boolean {
   return value instanceof BlobReference || recordOf(value).hadBase;
 }
 
-function recordOf(value: Uint8Array): Required<HistoryRecord> {
-  const record: HistoryRecord = JSON.parse(Buffer.from(value).toString());
+function recordOf(value: Uint8Array): Required<ChecksumRecord> {
+  const record: ChecksumRecord = JSON.parse(Buffer.from(value).toString());
   return { hadBase: record.segment > 0, ...record };
 }
 
-export class StoreHistories {
+export class StoreChecksums {
   readonly #logs: WatchedLogs;
   readonly #kernel: Kernel;
   readonly #archiveId: string;
   readonly #term: number;
-  readonly #shards = new Map<number, OwnHistory>();
+  readonly #shards = new Map<number, OwnChecksums>();
   /** The newest segment that is known to have this store's history. */
   #segment = 0;
 
@@ -209,7 +209,7 @@ export class StoreHistories {
       return [groupOf(shard), await this.#logs.newestOf(shard)] as const;
     });
     const newest = new Map(await Promise.all(asked));
-    const found: { group: number; history: HistoryPoint; continues: boolean }[] = [];
+    const found: { group: number; history: ChecksumPoint; continues: boolean }[] = [];
     await eachInParallel(header.shards, limits.archiveShardsAtOnce, async ({ group, history }) => {
       const version = newest.get(group) ?? -1;
       const find = () => (version < history.written ? null : this.#withWritesOf(group, history));
@@ -235,7 +235,7 @@ export class StoreHistories {
    * The first point of a new chain. With `sharesWrites` it continues the archived checksums, so
    * that other copies of the store can also continue the chain.
    */
-  async startAt(group: number, version: number, sharesWrites: boolean): Promise<HistoryPoint> {
+  async startAt(group: number, version: number, sharesWrites: boolean): Promise<ChecksumPoint> {
     const own = this.#of(group);
     const { shared } = own;
     const isUsable = sharesWrites && shared !== null && shared.upTo <= version;
@@ -245,8 +245,8 @@ export class StoreHistories {
     return start;
   }
 
-  follow(point: HistoryPoint): LogHistory {
-    return new LogHistory(this.#kernel, point);
+  follow(point: ChecksumPoint): LogChecksums {
+    return new LogChecksums(this.#kernel, point);
   }
 
   /**
@@ -306,7 +306,7 @@ export class StoreHistories {
     return points.length > count;
   }
 
-  async #write(group: number, record: HistoryRecord, slot?: number): Promise<void> {
+  async #write(group: number, record: ChecksumRecord, slot?: number): Promise<void> {
     const own = this.#of(group);
     const stalled = (): never => {
       throw new ThemisError('THEMIS_UNAVAILABLE', `Shard ${group} takes no writes.`);
@@ -322,12 +322,12 @@ export class StoreHistories {
   }
 
   /** A point of the store's log that has exactly the writes of `archived`. */
-  async #withWritesOf(group: number, archived: HistoryPoint): Promise<HistoryPoint | null> {
+  async #withWritesOf(group: number, archived: ChecksumPoint): Promise<ChecksumPoint | null> {
     const { points } = this.#of(group);
     const origin = points.length === 0 ? await this.#logs.originOf(group) : null;
     if (origin !== null) points.push(originPoint(origin));
     // Nearest first. A point past the archive's end cannot prove that both logs end alike.
-    const rank = ({ upTo }: HistoryPoint): number => (upTo > archived.upTo ? -1 : upTo);
+    const rank = ({ upTo }: ChecksumPoint): number => (upTo > archived.upTo ? -1 : upTo);
     points.sort((a, b) => rank(b) - rank(a));
     for (const [at, start] of points.entries()) {
       const point = await this.#replayed(group, start, archived.written);
@@ -343,7 +343,7 @@ export class StoreHistories {
    * Whether both logs have the same commands up to the archive's end. Otherwise a command at a
    * version where another copy logged an election would never be shipped.
    */
-  async #endsAlike(group: number, own: HistoryPoint, archived: HistoryPoint): Promise<boolean> {
+  async #endsAlike(group: number, own: ChecksumPoint, archived: ChecksumPoint): Promise<boolean> {
     const end = await this.#replayed(group, own, archived.upTo);
     if (end !== null) return haveSameCommands(end, archived);
     // An idle shard may have truncated its log just after its last record.
@@ -351,7 +351,11 @@ export class StoreHistories {
   }
 
   /** The point at a version, or `start` if that is later. Null if the log is trimmed. */
-  async #replayed(group: number, start: HistoryPoint, upTo: number): Promise<HistoryPoint | null> {
+  async #replayed(
+    group: number,
+    start: ChecksumPoint,
+    upTo: number,
+  ): Promise<ChecksumPoint | null> {
     const history = this.follow(start);
     const reader = new ShardLogReader(this.#logs, group, start.upTo, history);
     try {
@@ -363,7 +367,7 @@ export class StoreHistories {
     }
   }
 
-  #of(group: number): OwnHistory {
-    return this.#shards.getOrInsertComputed(group, () => new OwnHistory());
+  #of(group: number): OwnChecksums {
+    return this.#shards.getOrInsertComputed(group, () => new OwnChecksums());
   }
 }

@@ -1,4 +1,4 @@
-/** Links between nodes that are processes of their own: one gRPC server, a channel to each node. */
+/** Links between nodes that are processes of their own: one server, and a channel to each node. */
 
 import type { NodeHandlers, NodeLinks } from '../../cluster/member/index.ts';
 import type { CallFailure } from '../../network/frames/index.ts';
@@ -14,12 +14,12 @@ import {
   type Dial,
   failureLog,
   fullText,
-  GrpcNetwork,
   healthService,
   type Interceptor,
   leaseService,
   MetadataClient,
   metadataService,
+  PeerNetwork,
   RpcClient,
   RpcServer,
   reflectionService,
@@ -58,7 +58,7 @@ import type { NodeAdminDeps } from './node-admin.ts';
 import { dataHandlers } from './sharding-handlers.ts';
 import { transactionHandlers } from './transaction-handlers.ts';
 
-export interface GrpcLinksOptions extends LoopTiming {
+export interface SocketLinksOptions extends LoopTiming {
   /** Where administrative calls are logged. */
   readonly auditPath: string;
   /** Null: plaintext. */
@@ -76,13 +76,13 @@ export interface GrpcLinksOptions extends LoopTiming {
 }
 
 /** Invariant: it listens once, and all its connections use one folder of certificates. */
-export class GrpcLinks implements NodeLinks {
+export class SocketLinks implements NodeLinks {
   readonly shares: ClientShares;
-  readonly #options: GrpcLinksOptions;
+  readonly #options: SocketLinksOptions;
   readonly #certificates: CertificateFolder | null;
   readonly #client: RpcClient;
   readonly #audit: AuditLog;
-  readonly #network: GrpcNetwork;
+  readonly #network: PeerNetwork;
   readonly #health = new ServingStatus();
   readonly #arena = new MetricsArena();
   readonly #showCertificates: (() => void) | null;
@@ -92,7 +92,7 @@ export class GrpcLinks implements NodeLinks {
   #handlers: NodeHandlers | null = null;
   #places: NodeAddresses | null = null;
 
-  static async open(options: GrpcLinksOptions): Promise<GrpcLinks> {
+  static async open(options: SocketLinksOptions): Promise<SocketLinks> {
     const { certificates: path, clock, timers, files, events } = options;
     const clientExpires = (sentence: string): void => {
       events?.record('warn', 'client certificate expires', sentence);
@@ -101,10 +101,10 @@ export class GrpcLinks implements NodeLinks {
       path === null
         ? null
         : await CertificateFolder.open({ path, kind: 'node', files, clock, timers, clientExpires });
-    return new GrpcLinks(options, certificates);
+    return new SocketLinks(options, certificates);
   }
 
-  private constructor(options: GrpcLinksOptions, certificates: CertificateFolder | null) {
+  private constructor(options: SocketLinksOptions, certificates: CertificateFolder | null) {
     const { timers, clock, files, auditPath, dial, bounds, resourceBounds } = options;
     const connections = within(bounds?.rpcClients ?? limits.rpcConnectionsMax);
     this.shares = new ClientShares(options, { connections, ...resourceBounds });
@@ -120,7 +120,7 @@ export class GrpcLinks implements NodeLinks {
     this.#audit = new AuditLog({ path: auditPath, files, clock });
     if (certificates !== null && options.events) recordCertificates(certificates, options.events);
     const places = (): NodeAddresses => must(this.#places, 'a node that is called has a network');
-    this.#network = new GrpcNetwork({ client, timers, places, isExpired: () => this.isExpired() });
+    this.#network = new PeerNetwork({ client, timers, places, isExpired: () => this.isExpired() });
   }
 
   /** The parts that the admin API shares with the gRPC server. Call it after `listen`. */

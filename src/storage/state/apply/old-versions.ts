@@ -66,7 +66,7 @@ interface KeyValueStep {
   readonly isStored: boolean;
 }
 
-interface KeyHistory {
+interface KeyVersions {
   readonly key: Uint8Array;
   readonly replaced: readonly Replaced[];
 }
@@ -77,7 +77,7 @@ interface VersionList {
   readonly record: Buffer;
 }
 
-export class HistoryWriter {
+export class OldVersionWriter {
   readonly #store: KeyValueStore;
   readonly #kernel: Kernel;
   readonly #live: LiveSnapshots;
@@ -223,11 +223,11 @@ export class HistoryWriter {
     group: OperationGroup,
     batch: KeyValueBatch,
     live: Float64Array,
-  ): Promise<KeyHistory[]> {
+  ): Promise<KeyVersions[]> {
     const keys: Uint8Array[] = [];
     for (let at = 0; at < group.size; at = group.endOfKey(at)) keys.push(keyAt(group, at));
     const records = await this.#store.getMany(keys.map(toStoredKey));
-    const histories: KeyHistory[] = [];
+    const histories: KeyVersions[] = [];
     let at = 0;
     keys.forEach((key, i) => {
       const end = group.endOfKey(at);
