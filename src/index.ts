@@ -55,9 +55,11 @@ export {
 export type {
   KeyOptions,
   KeyPart,
+  KeyPartType,
   LevelHooks,
   LevelOperations,
   OptionalBounds,
+  OtherBytes,
   PutStreamOptions,
   SignalOptions,
   SnapshotKeyOptions,
@@ -89,7 +91,6 @@ export {
   type IndexDefinition,
   type IndexProgress,
   type KeyFields,
-  type KeyPartType,
   type Migration,
   type MigrationProgress,
   type PageOptions,
@@ -139,8 +140,11 @@ export {
   type ErrorHints,
   type EventDetails,
   type EventLevel,
+  type TemporalValue,
   ThemisError,
   type ThemisEvent,
+  type TimeLength,
+  type TimePoint,
 } from './runtime/base/index.ts';
 export type {
   BalancerName,

@@ -93,7 +93,7 @@ export const collections: Topic = {
       new Date(Number.NaN),
       '\ud800',
       cycle,
-      new Float32Array(1),
+      new DataView(new ArrayBuffer(1)),
       JSON.parse('{"__proto__":1}'),
     ];
     for (const note of values) {

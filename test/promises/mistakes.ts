@@ -204,7 +204,7 @@ const destroyed: readonly (readonly [encoding: string, values: readonly unknown[
     [{ name: 'Ada' }, ['a', 'b'], [{}], new Map(), new Date(), () => 1, Object.create(null)],
   ],
   ['utf-8', [{}]],
-  ['buffer', [{}, new ArrayBuffer(1), Promise.resolve('v')]],
+  ['buffer', [{}, new Blob(['v']), Promise.resolve('v')]],
   ['binary', [{}]],
   ['view', [{}]],
   ['hex', ['xyz', 'abc', {}]],

@@ -202,6 +202,10 @@ export const sagas: Topic = {
     }
   },
 
+  'a step may end with the response of a fetch': async ({ db, prefix }) => {
+    assert.is(await outcome(saga(db, prefix, { run: () => new Response('sent') })()), 'ok');
+  },
+
   'a failed step is compensated, and then the earlier ones': async ({
     db,
     prefix,

@@ -37,6 +37,7 @@ import { streams } from './streams.ts';
 import { together } from './together.ts';
 import { transactions } from './transactions.ts';
 import { alone } from './trial.ts';
+import { valueTypes } from './value-types.ts';
 import { versions } from './versions.ts';
 import { watch } from './watch.ts';
 
@@ -53,6 +54,7 @@ const sideBySide = [
   'mistakes',
   'collections',
   'field types',
+  'value types',
   'indexes',
   'record writes',
   'migrations',
@@ -95,6 +97,7 @@ export const topics = Object.entries({
   retention,
   collections,
   'field types': fieldTypes,
+  'value types': valueTypes,
   indexes: indexAnswers,
   'record writes': recordWrites,
   migrations,

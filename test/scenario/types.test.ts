@@ -323,4 +323,56 @@ test('a commit ties keys, records and jobs to their targets', () => {
   assert.is(compile({ 'commits.mts': commits }), '');
 });
 
+const webApis = `import { open, type Sublevel } from 'themis-engine';
+const db = await open('./data');
+const files = db.sublevel('files', { valueEncoding: 'buffer' });
+export const declared: Sublevel<string, Buffer> = files;
+export async function copy(request: Request, bytes: Buffer) {
+  await files.put('a', bytes);
+  await files.put('a', await request.bytes());
+  await files.put('a', await request.arrayBuffer());
+  await files.batch([{ type: 'put', key: 'a', value: await request.bytes() }]);
+  await files.transaction(async (tx) => tx.put('a', await request.bytes()));
+  // @ts-expect-error The values of the database are strings.
+  await db.put('a', await request.bytes());
+  await crypto.subtle.digest('SHA-256', (await files.values().all())[0]);
+  return new Response(await files.get('a'));
+}
+const heads = db.sublevel<[string, string], Buffer>('heads', { keyEncoding: 'tuple' });
+const writes = db.sublevel<[string, number], Buffer>('writes', { keyEncoding: 'tuple' });
+for (const level of [heads, writes]) {
+  await level.clear({ prefix: ['t1'] });
+  await level.count({ prefix: ['t1'] });
+  (await level.keys({ prefix: ['t1'] }).all()).map(([thread]) => thread.length);
+  (await level.values({ prefix: ['t1'] }).all()).map((bytes) => bytes.length);
+  (await level.iterator({ prefix: ['t1'] }).all()).map(([[thread]]) => thread.length);
+  // @ts-expect-error Both keys begin with a string.
+  await level.clear({ prefix: [1] });
+}
+// @ts-expect-error A TTL is no string, with or without the types of Temporal.
+await db.put('a', 'v', { ttlMs: '1h' });
+`;
+
+const temporal = `import { open, typed } from 'themis-engine';
+import { openQueue } from 'themis-engine/queue';
+const db = await open('./data');
+interface Note { id: number; at: Temporal.Instant; vector: Float32Array }
+const notes = await db.collection('notes', {
+  schema: typed<Note>(), key: ['id'], indexes: { byTime: ['at'] },
+});
+const [now, hour] = [Temporal.Now.instant(), Temporal.Duration.from('PT1H')];
+await notes.by('byTime').page({ gt: [now] });
+await notes.put({ id: 1, at: now, vector: new Float32Array(3) }, { ttlMs: hour });
+await openQueue(db, 'mail').add({}, { dueMs: now });
+// @ts-expect-error The index has instants.
+await notes.by('byTime').page({ gt: [new Date()] });
+// @ts-expect-error A TTL is no instant.
+await db.put('a', 'v', { ttlMs: now });
+`;
+
+test("bytes fit the web's APIs, sublevels a loop, and times Temporal", () => {
+  assert.is(compile({ 'web.mts': webApis }), '');
+  assert.is(compile({ 'temporal.mts': temporal }, '--lib', 'esnext'), '');
+});
+
 test.run();

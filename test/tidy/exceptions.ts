@@ -22,6 +22,11 @@ export const exceptions: readonly Exception[] = [
   },
   {
     rule: 'banned',
+    subject: 'src/api/database/encodings.ts',
+    reason: "`Buffer<any>` fits the web's APIs when read, and takes every Buffer when written",
+  },
+  {
+    rule: 'banned',
     subject: 'src/modules/collection/types.ts',
     reason: 'a migration gets `any`: a program may give old records any type of its own, or none',
   },

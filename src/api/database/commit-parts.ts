@@ -70,7 +70,7 @@ export type CommitPart =
       readonly type: 'module';
       readonly hasVersion: boolean;
       readonly writesKey: boolean;
-      readonly ttlMs: number | undefined;
+      readonly ttlMs: Lifetime['ttlMs'];
     });
 
 const checks = {

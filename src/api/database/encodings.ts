@@ -8,13 +8,22 @@ export interface Encodings<KE extends EncodingOption, VE extends EncodingOption>
   readonly valueEncoding?: VE | undefined;
 }
 
+/** The web's APIs need a view of an `ArrayBuffer`, while a write takes a view of any memory. */
+// biome-ignore lint/suspicious/noExplicitAny: only `any` is both
+type AnyMemory = any;
+type DecodedBytes = Record<'buffer' | 'binary', Buffer<AnyMemory>> & {
+  view: Uint8Array<AnyMemory>;
+};
+
 /** Decoded type of an encoding; text when the options name none. */
 export type Decoded<E extends EncodingOption> = string extends E
   ? string
   : E extends 'tuple'
     ? Tuple
-    : E extends Transcoder.KnownEncodingName
-      ? Transcoder.KnownEncodingOutput<E>
-      : E extends Transcoder.PartialEncoding<infer T>
-        ? T
-        : string;
+    : E extends keyof DecodedBytes
+      ? DecodedBytes[E]
+      : E extends Transcoder.KnownEncodingName
+        ? Transcoder.KnownEncodingOutput<E>
+        : E extends Transcoder.PartialEncoding<infer T>
+          ? T
+          : string;

@@ -11,7 +11,7 @@ import {
   leaseRecordKeys,
   uniqueId,
 } from '../../protocols/leases/index.ts';
-import { harmless, inParallel } from '../../runtime/base/index.ts';
+import { durationMs, harmless, inParallel, type TimeLength } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import { pagesOf } from '../../storage/state/index.ts';
 import type { PublicStore } from '../../store/contract/index.ts';
@@ -20,7 +20,7 @@ import { signalled } from './unfinished-work.ts';
 
 export interface LeaseOptions extends SignalOptions {
   /** How long the lease outlasts its holder, in milliseconds: 100 to 3,600,000. Default 10,000. */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: TimeLength | undefined;
   /** How long to wait for it, in milliseconds; 0 tries once. Default: without a limit. */
   readonly waitMs?: number | undefined;
   /** Names the holder in listings. Default: host name and process id. */
@@ -44,7 +44,8 @@ export async function takeLease(
   options: LeaseOptions,
 ): Promise<Lease> {
   callOptions.lease.check(options);
-  const { ttlMs = limits.leaseTtlMs, waitMs = Number.POSITIVE_INFINITY, signal } = options;
+  const { waitMs = Number.POSITIVE_INFINITY, signal } = options;
+  const ttlMs = options.ttlMs === undefined ? limits.leaseTtlMs : durationMs(options.ttlMs);
   const { holder = `${hostname()}:${process.pid}` } = options;
   const request: AcquireRequest = { kind: 'acquire', name, id: uniqueId(), holder, ttlMs, waitMs };
   checkRequest(request);

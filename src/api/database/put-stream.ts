@@ -1,4 +1,5 @@
 /** `db.putStream`: checks the options, and ends the source if the write fails. */
+import { durationMs, instantMs } from '../../runtime/base/index.ts';
 import type { Clock } from '../../runtime/io/index.ts';
 import { kinds } from '../../runtime/slo/index.ts';
 import type { PublicStore } from '../../store/contract/index.ts';
@@ -36,7 +37,8 @@ export async function putStream(
     callOptions.putStream.check(given);
     const level = levelIn(db, options);
     checkStreamEncoding(level, options);
-    const lifetime = { ttlMs: ttlIn(level, options), expiresMs: options.expiresMs };
+    const ttlMs = durationMs(ttlIn(level, options));
+    const lifetime = { ttlMs, expiresMs: instantMs(options.expiresMs) };
     const terms = {
       ...(expiryOf(lifetime, clock) !== undefined && lifetime),
       version: expectedVersion(options) ?? undefined,

@@ -184,8 +184,7 @@ export class ThemisSublevel<Parent, K, V>
     root: RootDatabase<never, unknown>,
     running: RunningCalls,
   ) {
-    const { ttlMs } = options;
-    checkTtl(ttlMs);
+    const ttlMs = checkTtl(options.ttlMs);
     super(parent, name, withEncodings(withStrictDefaults(parent as AnyLevel, options)));
     addEncodings(this, options);
     guardHooks(this);

@@ -43,6 +43,7 @@ import {
   noOptions,
   type OptionalBounds,
   type OptionsCheck,
+  type OtherBytes,
   optionsOf,
   ownLevel,
   ownOptions,
@@ -204,7 +205,11 @@ export class Transaction<K = string, V = string> {
     return this.#update(key, change, optionsOf(options));
   }
 
-  put(key: K, value: V, options?: TransactionWriteOptions<K, V> & Lifetime): Promise<void> {
+  put(
+    key: K,
+    value: V | OtherBytes<V>,
+    options?: TransactionWriteOptions<K, V> & Lifetime,
+  ): Promise<void> {
     const { writes, scope } = this.#run;
     const isDone =
       options === undefined && writes.writeAtOnce(this.#level as AnyLevel, 'put', key, value);

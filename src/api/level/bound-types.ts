@@ -3,40 +3,22 @@
  * Types sort apart, so such a bound would select all keys or none.
  *
  * Tuples have no schema, and may mix types. So only a *scalar* is suspect: a finite number, bigint,
- * date or boolean, or a string that spells one. Its *rivals* are the stored scalars of other types
+ * time or boolean, or a string that spells one. Its *rivals* are the stored scalars of other types
  * that follow the same elements, its *head*. A scalar is refused if it has a rival, and either no
  * key has its own type there, or the range would select the rival.
  */
-import { evictOldest, invalid, isBytes, type KeyRange } from '../../runtime/base/index.ts';
+import { evictOldest, invalid, type KeyRange } from '../../runtime/base/index.ts';
 import type { StoreCursor } from '../../storage/state/index.ts';
 import { type AnyLevel, prefixOf, rootOf } from './levels.ts';
-import { decodeTuple, encodeTuple, type NullOrder, tuplesWithNext } from './tuple-keys.ts';
-
-export const partTypes = [
-  'string',
-  'number',
-  'bigint',
-  'boolean',
-  'bytes',
-  'date',
-  'null',
-] as const;
-
-export type PartType = (typeof partTypes)[number];
-
-/** A number from 0 to 6 for the type of a valid element of a tuple. */
-function typeNumber(part: unknown): number {
-  if (typeof part === 'string') return 0;
-  if (typeof part === 'number') return 1;
-  if (typeof part === 'bigint') return 2;
-  if (typeof part === 'boolean') return 3;
-  if (part === null) return 6;
-  return isBytes(part) ? 4 : 5;
-}
-
-export function partType(part: unknown): PartType {
-  return partTypes[typeNumber(part)] as PartType;
-}
+import {
+  decodeTuple,
+  encodeTuple,
+  keyPartTypes,
+  type NullOrder,
+  type PartType,
+  partType,
+  tuplesWithNext,
+} from './tuple-keys.ts';
 
 /** The empty string is a field of a form that was left blank. */
 const spellings = [
@@ -50,13 +32,14 @@ const spelledScalar = new RegExp(spellings.map(({ source }) => source).join('|')
 /** An infinity is no converted value: it marks an open end. */
 function isScalar(part: unknown): boolean {
   if (typeof part === 'string') return spelledScalar.test(part);
-  return typeof part === 'number' ? Number.isFinite(part) : part !== null && !isBytes(part);
+  return typeof part === 'number'
+    ? Number.isFinite(part)
+    : part !== null && partType(part) !== 'bytes';
 }
 
-/** A number from 0 to 7. The check of an element also holds for the others of its kind. */
-function kindNumber(part: unknown): number {
-  if (typeof part === 'string') return isScalar(part) ? 7 : 0;
-  return typeNumber(part);
+/** The check of an element also holds for the others of its kind. */
+function kindOf(part: unknown): PartType | 'scalar string' {
+  return typeof part === 'string' && isScalar(part) ? 'scalar string' : partType(part);
 }
 
 /** Tuples that are stored after a prefix. */
@@ -81,29 +64,26 @@ async function firstTuple(
 }
 
 /**
- * A stored tuple that has a value after `head`; undefined if there is none. That value has the type
- * of `like`, if any value has.
+ * A stored tuple that has a value after `head`; undefined if there is none. That value has the
+ * given type, if any value has.
  */
 export async function storedParts(
   stored: StoredTuples,
   head: readonly unknown[],
-  like: unknown,
+  type: PartType,
 ): Promise<unknown[] | undefined> {
-  const firstWith = (next: unknown) =>
+  const firstWith = (next: PartType | undefined) =>
     firstTuple(stored, ...tuplesWithNext(head, next, stored.prefix, stored.nulls));
   const first = await firstWith(undefined);
-  if (first === undefined || partType(first[head.length]) === partType(like)) return first;
-  return (await firstWith(like)) ?? first;
+  if (first === undefined || partType(first[head.length]) === type) return first;
+  return (await firstWith(type)) ?? first;
 }
 
-/** For each type of scalar, the bounds of its values. Spelled numbers and dates lie below ':'. */
-const scalarSpans = [
-  ['-', ':'],
-  [-Number.MAX_VALUE, Number.POSITIVE_INFINITY],
-  [0n],
-  [false],
-  [new Date(0)],
-] as const;
+/** The bounds of the scalars in a type that also has other values. Spelled ones lie below ':'. */
+const scalarSpans: Partial<Record<PartType, readonly [low: unknown, high: unknown]>> = {
+  string: ['-', ':'],
+  number: [-Number.MAX_VALUE, Number.POSITIVE_INFINITY],
+};
 
 /** For each other type, the first stored tuple that has a rival of `part` after `head`. */
 async function rivalsOf(
@@ -114,12 +94,13 @@ async function rivalsOf(
   if (!isScalar(part)) return [];
   const { prefix, nulls } = stored;
   const keyWith = (next: unknown) => encodeTuple([...head, next], prefix, nulls);
-  const others = scalarSpans.filter(([low]) => partType(low) !== partType(part));
-  const reads = others.map(([low, high]) =>
-    high === undefined
-      ? firstTuple(stored, ...tuplesWithNext(head, low, prefix, nulls))
-      : firstTuple(stored, keyWith(low), keyWith(high)),
-  );
+  const others = keyPartTypes.filter((type) => type !== 'bytes' && type !== partType(part));
+  const reads = others.map((type) => {
+    const span = scalarSpans[type];
+    return span === undefined
+      ? firstTuple(stored, ...tuplesWithNext(head, type, prefix, nulls))
+      : firstTuple(stored, keyWith(span[0]), keyWith(span[1]));
+  });
   const tuples = (await Promise.all(reads)).filter((tuple) => tuple !== undefined);
   return tuples.filter((tuple) => isScalar(tuple[head.length]));
 }
@@ -172,13 +153,13 @@ const levelsMax = 1_024;
 /** A tree of the kinds of elements that need no check, with a level for each element. */
 class FoundTypes {
   readonly #heads = new Set<string>();
-  readonly #next: FoundTypes[] = [];
+  readonly #next = new Map<string, FoundTypes>();
 
   /** The number of a tuple's first elements that need no check. */
   countIn(tuple: readonly unknown[]): number {
     let node: FoundTypes | undefined = this;
     for (let at = 0; at < tuple.length; at++) {
-      node = node.#next[kindNumber(tuple[at])];
+      node = node.#next.get(kindOf(tuple[at]));
       if (node === undefined) return at;
       if (at > 0 && node.#heads.size < headsMax && !node.#heads.has(headOf(tuple, at))) return at;
     }
@@ -188,8 +169,7 @@ class FoundTypes {
   add(stored: readonly unknown[]): void {
     let node: FoundTypes = this;
     for (const [at, part] of stored.entries()) {
-      node.#next[kindNumber(part)] ??= new FoundTypes();
-      node = node.#next[kindNumber(part)] as FoundTypes;
+      node = node.#next.getOrInsertComputed(kindOf(part), () => new FoundTypes());
       if (node.#heads.size < headsMax) node.#heads.add(headOf(stored, at));
     }
   }
@@ -246,13 +226,13 @@ async function checkTuple(
   for (let at = found.countIn(tuple); at < tuple.length; at++) {
     const [head, part] = [tuple.slice(0, at), tuple[at]];
     if (isScalar(part)) {
-      const parts = await storedParts(stored, head, part);
+      const parts = await storedParts(stored, head, partType(part));
       if (parts === undefined) return;
       const rivals = await rivalsOf(stored, head, part);
       const hasType = partType(parts[at]) === partType(part);
       const rival = hasType ? await selectedRival(stored, range, rivals) : rivals[0];
       if (rival) throw typeMismatch(`Element ${at} of a stored key`, part, rival[at]);
-      isSettled &&= rivals.length === 0 && kindNumber(parts[at]) === kindNumber(part);
+      isSettled &&= rivals.length === 0 && kindOf(parts[at]) === kindOf(part);
     }
     // An infinity has the kind of the numbers, and must not settle them.
     isSettled &&= typeof part !== 'number' || isScalar(part);

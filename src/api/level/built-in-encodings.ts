@@ -8,10 +8,12 @@ import { types } from 'node:util';
 import type { AbstractLevel } from 'abstract-level';
 import {
   checkLosslessJson,
+  conversionAdvice,
   copiedPart,
   invalid,
   isBytes,
   keyAbovePrefix,
+  temporalClass,
   utf8Bytes,
 } from '../../runtime/base/index.ts';
 import { shown } from './call-options.ts';
@@ -62,6 +64,7 @@ function raw(
     if (typeof data === 'string') return parse(data);
     if (Buffer.isBuffer(data)) return data;
     if (ArrayBuffer.isView(data)) return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
+    if (types.isAnyArrayBuffer(data)) return Buffer.from(new Uint8Array(data));
     if (hasText(data)) return parse(String(data));
     throw noText(`The encoding ${name.split('+')[0]} would destroy`, data);
   };
@@ -80,8 +83,9 @@ function noText(what: string, data: unknown): Error {
   const advice =
     data instanceof Date
       ? 'Give date.toISOString().'
-      : "Give a string or bytes, or set valueEncoding to 'json' (for a key: keyEncoding to " +
-        "'tuple' or 'json'). A sublevel does not inherit the encodings of its parent.";
+      : (conversionAdvice(data) ??
+        "Give a string or bytes, or set valueEncoding to 'json' (for a key: keyEncoding to " +
+          "'tuple' or 'json'). A sublevel does not inherit the encodings of its parent.");
   return invalid(`${what} ${shown(data)}. ${advice}`);
 }
 
@@ -119,7 +123,7 @@ function encodeJson(data: unknown): Buffer {
   if (isEncoded(data)) return data;
   const text: string | undefined = JSON.stringify(data);
   if (text === undefined) throw invalid(`The encoding json would destroy ${shown(data)}.`);
-  checkLosslessJson('The encoding json', data, text);
+  checkLosslessJson('The encoding json', data);
   return utf8Bytes(text);
 }
 
@@ -224,12 +228,26 @@ export function checkKeepsType(encoding: object, value: unknown): void {
   throw noText('A transaction or update would store a string in place of', value);
 }
 
+/**
+ * Throws THEMIS_CONFIG_INVALID for an instant whose string would sort wrongly: `08:00:00.5Z` is
+ * less than `08:00:00Z`. The strings of whole seconds are in order.
+ */
+export function checkKeyOrder(encoding: object, key: unknown): void {
+  if (temporalClass(key) !== 'Instant' || builtInOf(encoding) === undefined) return;
+  if (!String(key).includes('.')) return;
+  throw invalid(
+    `The key ${shown(key)} would not sort by time. Set keyEncoding to 'tuple', and give ` +
+      '[instant]; or give instant.toString({ fractionalSecondDigits: 9 }).',
+  );
+}
+
 /** Its own name keeps `utf8` free for a call that asks for it. */
 const strictUtf8: BuiltInEncoding = {
   ...utf8,
   name: 'strict-utf8',
   encode: (data) => {
-    if (typeof data === 'string' || ArrayBuffer.isView(data)) return utf8.encode(data);
+    if (typeof data === 'string' || ArrayBuffer.isView(data) || types.isAnyArrayBuffer(data))
+      return utf8.encode(data);
     throw noText('A sublevel without an encoding would store a string in place of', data);
   },
 };

@@ -6,7 +6,7 @@
 import { inspect } from 'node:util';
 import { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { HeldLease } from '../../protocols/leases/index.ts';
-import { invalid, withoutSecrets } from '../../runtime/base/index.ts';
+import { invalid, isBytes, temporalClass, withoutSecrets } from '../../runtime/base/index.ts';
 import { meantBy, suggestion } from './near-misses.ts';
 
 export interface ValueRule {
@@ -180,8 +180,10 @@ const toTag = Object.prototype.toString;
 
 /** A caller's value in a message, without the contents of objects. */
 export function shown(value: unknown): string {
+  if (temporalClass(value) !== undefined) return `the ${temporalClass(value)} ${value}`;
   // A cut could leave a password without the `@` that marks it.
   const masked = typeof value === 'string' ? withoutSecrets(value) : value;
-  const text = inspect(masked, { depth: -1, maxStringLength: 40 });
+  // At this depth, a web stream would show itself as `undefined`.
+  const text = inspect(masked, { depth: -1, maxStringLength: 40, customInspect: isBytes(value) });
   return typeof value === 'string' ? `the string ${text}` : text.slice(0, 60);
 }

@@ -14,6 +14,7 @@ import {
   type BuiltInEncoding,
   builtInOf,
   checkKeepsType,
+  checkKeyOrder,
   type LevelEncodings,
 } from './built-in-encodings.ts';
 import { coded } from './coded-errors.ts';
@@ -97,6 +98,7 @@ export class LevelCodec {
   bound(key: unknown): Uint8Array {
     const { prefix, keys } = this;
     if (keys.form === 'latin1' && Array.isArray(key)) return encodeTuple(key, prefix);
+    checkKeyOrder(keys.encoding, key);
     return prefix.length === 0 ? keys.encode(key) : joinedBytes(prefix, keys.encode(key));
   }
 

@@ -156,7 +156,7 @@ export class Increments {
       }
     };
     // A value that is written expired is absent again for the next increment.
-    const expiresMs = members[0]?.call.expiresMs ?? Number.POSITIVE_INFINITY;
+    const expiresMs = expiryOf({ expiresMs: members[0]?.call.expiresMs }, this.#clock) ?? Infinity;
     if (expiresMs > this.#clock.wallMs()) await send(members);
     else for (const member of members) await send([member]);
     if (sums.size === 0) throw failure;

@@ -5,7 +5,7 @@
 import type { Transcoder } from 'abstract-level';
 import { invalid, ThemisError } from '../../runtime/base/index.ts';
 import type { Lifetime } from '../../store/writes/index.ts';
-import { checkKeepsType, type LevelEncodings } from './built-in-encodings.ts';
+import { checkKeepsType, checkKeyOrder, type LevelEncodings } from './built-in-encodings.ts';
 import { wrongType } from './coded-errors.ts';
 import type { CheckedConditions } from './conditional-writes.ts';
 import {
@@ -171,7 +171,7 @@ export function checkType({ type }: RawOperation): 'put' | 'del' {
 }
 
 /** The TTL of a put: its own, or that of its level unless it has an expiry time. */
-export function ttlIn(level: object, { ttlMs, expiresMs }: Lifetime): number | undefined {
+export function ttlIn(level: object, { ttlMs, expiresMs }: Lifetime): Lifetime['ttlMs'] {
   return ttlMs === undefined && expiresMs === undefined ? defaultTtl(level) : ttlMs;
 }
 
@@ -181,6 +181,7 @@ function isWithin(level: AnyLevel | null, outer: AnyLevel): boolean {
 }
 
 function encodedKey({ key, keyEncoding }: OpenOperation): Uint8Array {
+  checkKeyOrder(keyEncoding as object, key);
   return bytesOf((keyEncoding as AnyEncoding).encode(key));
 }
 

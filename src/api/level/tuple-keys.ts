@@ -1,15 +1,23 @@
 /**
  * The encoding `tuple`: arrays as bytes that sort element by element, in the format of
  * FoundationDB's tuple layer. Every number is a double there, so that all numbers sort together.
- * A bigint is one of its integers. A date is its milliseconds as a double, under a code that the
- * format leaves to applications.
+ * A bigint is one of its integers. Times have codes that the format leaves to applications:
+ *
+ *   40  Date                 its milliseconds, as a double
+ *   41  Temporal.Instant     an integer: its nanoseconds
+ *   42  Temporal.PlainDate   an integer: 10,000 * year + 100 * month + day in ISO 8601; its string
+ *   43  Temporal.Duration    an integer: its length in nanoseconds; its string
  */
 import { types } from 'node:util';
 import {
   copiedPart,
   copyBytes,
+  durationNs,
   invalid,
   isBytes,
+  type TemporalValue,
+  temporalClass,
+  temporalFrom,
   utf8Bytes,
   viewOf,
 } from '../../runtime/base/index.ts';
@@ -19,7 +27,13 @@ import { shown } from './call-options.ts';
 export type Tuple = readonly (Uint8Array | string | number | boolean)[];
 
 /** An element of a key. Values of different types never sort together: `7n` is not `7`. */
-export type KeyPart = Tuple[number] | bigint | Date;
+export type KeyPart =
+  | Tuple[number]
+  | bigint
+  | Date
+  | TemporalValue<'Instant'>
+  | TemporalValue<'PlainDate'>
+  | TemporalValue<'Duration'>;
 
 /** The position of null among the values of an index. Other tuples have no null. */
 export type NullOrder = 'first' | 'last';
@@ -35,11 +49,48 @@ const codes = {
   false: 0x26,
   true: 0x27,
   date: 0x40,
+  instant: 0x41,
+  plainDate: 0x42,
+  duration: 0x43,
 } as const;
 /** An integer of this length or more has its length in the byte after its code. */
 const longIntegerBytes = 9;
 /** A zero ends bytes and strings. A zero inside of them is followed by this byte. */
 const escaped = 0xff;
+
+/** The first and the last code of each type. */
+const codeRanges = {
+  string: [codes.string, codes.string],
+  number: [codes.double, codes.double],
+  bigint: [codes.zero - longIntegerBytes, codes.zero + longIntegerBytes],
+  boolean: [codes.false, codes.true],
+  bytes: [codes.bytes, codes.bytes],
+  date: [codes.date, codes.date],
+  instant: [codes.instant, codes.instant],
+  plainDate: [codes.plainDate, codes.plainDate],
+  duration: [codes.duration, codes.duration],
+} as const;
+
+/** A type that a field of a key or an index can have. */
+export type KeyPartType = keyof typeof codeRanges;
+export type PartType = KeyPartType | 'null';
+export const keyPartTypes = Object.keys(codeRanges) as KeyPartType[];
+
+/** Null for an object that a tuple cannot have. */
+export function objectPartType(part: object): KeyPartType | null {
+  if (types.isDate(part)) return 'date';
+  if (isBytes(part) || types.isAnyArrayBuffer(part)) return 'bytes';
+  const name = temporalClass(part);
+  if (name === 'Instant') return 'instant';
+  if (name === 'PlainDate') return 'plainDate';
+  return name === 'Duration' ? 'duration' : null;
+}
+
+/** Takes a valid element of a tuple. */
+export function partType(part: unknown): PartType {
+  if (typeof part !== 'object') return typeof part as KeyPartType;
+  return (part && objectPartType(part)) ?? 'null';
+}
 
 /** `encodeTuple` writes here, and returns a copy. */
 let scratch = Buffer.allocUnsafeSlow(1024);
@@ -73,25 +124,17 @@ export function tuplesFrom(
   return [low, high];
 }
 
-/** The same for tuples whose next element has the type of `like`; without `like`, is not null. */
+/** The same for tuples whose next element has this type; without one, is not null. */
 export function tuplesWithNext(
   prefix: unknown,
-  like: unknown,
+  type: PartType | undefined,
   start: Uint8Array,
   nulls?: NullOrder,
 ): readonly [Buffer, Buffer] {
   const head = encodeTuple(prefix, start, nulls);
-  const [first, last] = codesOfType(like);
+  const [first, last] =
+    type === undefined || type === 'null' ? [codes.bytes, codes.duration] : codeRanges[type];
   return [Buffer.concat([head, Buffer.of(first)]), Buffer.concat([head, Buffer.of(last + 1)])];
-}
-
-function codesOfType(like: unknown): readonly [first: number, last: number] {
-  if (like === undefined) return [codes.bytes, codes.date];
-  if (typeof like === 'boolean') return [codes.false, codes.true];
-  if (typeof like === 'bigint')
-    return [codes.zero - longIntegerBytes, codes.zero + longIntegerBytes];
-  const code = encodeTuple([like]).readUInt8(0);
-  return [code, code];
 }
 
 function reserve(at: number, bytes: number): void {
@@ -108,21 +151,43 @@ function writeElement(at: number, element: unknown, nulls: NullOrder | undefined
   if (typeof element === 'boolean') return scratch.writeUInt8(codes[`${element}`], at);
   if (typeof element === 'bigint') return writeInteger(at, element);
   if (element === null && nulls !== undefined) return scratch.writeUInt8(nullCodes[nulls], at);
+  if (typeof element === 'number') return writeDouble(at, codes.double, element);
+  const type = typeof element === 'object' && element !== null ? objectPartType(element) : null;
+  if (type === 'date') return writeDouble(at, codes.date, (element as Date).getTime());
   if (isBytes(element)) return writeTerminated(at, codes.bytes, element);
-  const isDate = typeof element !== 'number' && types.isDate(element);
-  const number = isDate ? element.getTime() : element;
-  if (typeof number !== 'number' || Number.isNaN(number)) throw noElement(element);
+  if (type === 'bytes') return writeElement(at, new Uint8Array(element as ArrayBuffer), nulls);
+  if (type === null) throw noElement(shown(element));
+  return writeTemporal(scratch.writeUInt8(codeRanges[type][0], at), type, element);
+}
+
+function writeTemporal(at: number, type: KeyPartType, value: unknown): number {
+  if (type === 'instant') return writeInteger(at, (value as Temporal.Instant).epochNanoseconds);
+  const order =
+    type === 'duration'
+      ? durationNs(value as Temporal.Duration)
+      : dayOrder(value as Temporal.PlainDate);
+  return writeString(writeInteger(at, order), String(value));
+}
+
+function dayOrder(date: Temporal.PlainDate): bigint {
+  const { year, month, day } = date.withCalendar('iso8601');
+  return BigInt(10_000 * year + 100 * month + day);
+}
+
+function writeDouble(at: number, code: number, number: number): number {
+  if (Number.isNaN(number)) throw noElement(code === codes.date ? 'Invalid Date' : 'NaN');
   // Adding 0 makes -0 the same key as 0.
   doubleView.setFloat64(0, number + 0);
   flipDouble(number < 0);
-  scratch[at] = isDate ? codes.date : codes.double;
+  scratch[at] = code;
   copyBytes(scratch, at + 1, double, 0, doubleBytes);
   return at + 1 + doubleBytes;
 }
 
-function noElement(element: unknown): Error {
-  const wanted = 'strings, numbers, booleans, bytes, bigints and dates';
-  return invalid(`A tuple has ${shown(element)}; give ${wanted}.`);
+function noElement(element: string): Error {
+  const wanted =
+    'strings, numbers, booleans, bytes, bigints, dates, or Instant, PlainDate and Duration of Temporal';
+  return invalid(`A tuple has ${element}; give ${wanted}.`);
 }
 
 function writeString(at: number, string: string): number {
@@ -197,10 +262,19 @@ function readElement(text: string, at: number, nulls: NullOrder | undefined): Ke
     return code === codes.date ? new Date(number) : number;
   }
   if (Math.abs(code - codes.zero) <= longIntegerBytes) return readInteger(code, text, at + 1);
+  if (code >= codes.instant && code <= codes.duration) return readTemporal(code, text, at + 1);
   readEnd = at + 1;
   if (code === codes.false || code === codes.true) return code === codes.true;
   if (nulls !== undefined && code === nullCodes[nulls]) return null;
   throw invalid(`The byte ${code} begins no element of a tuple.`);
+}
+
+function readTemporal(code: number, text: string, from: number): KeyPart {
+  const order = readElement(text, from, undefined);
+  if (typeof order !== 'bigint') throw invalid('A time in a tuple lacks its integer.');
+  if (code === codes.instant) return new Temporal.Instant(order);
+  const name = code === codes.duration ? 'Duration' : 'PlainDate';
+  return temporalFrom(name, readElement(text, readEnd, undefined)) as KeyPart;
 }
 
 function readTerminated(code: number, text: string, from: number): string | Buffer {

@@ -31,6 +31,14 @@ type OwnScanOptions<K, V> =
       readonly valueEncoding?: undefined;
     });
 
+/** Further values that a write takes if its level has bytes. */
+export type OtherBytes<V> = V extends Uint8Array ? Uint8Array | ArrayBuffer : never;
+
+// A union of levels has only the overloads that all share, so some take their types from `this`.
+type KeyOf<Level> = Level extends Sublevel<infer K, infer _> ? K : never;
+type ValueOf<Level> = Level extends Sublevel<infer _, infer V> ? V : never;
+type ScanOf<Level> = OwnScanOptions<KeyOf<Level>, ValueOf<Level>>;
+
 /** An operation with the types of the sublevel that it names, or else with `K` and `V`. */
 export type LevelOperation<Named, K, V> = { readonly sublevel?: Named } & (Named extends Sublevel<
   infer SubK,
@@ -40,7 +48,7 @@ export type LevelOperation<Named, K, V> = { readonly sublevel?: Named } & (Named
   : TypedOperation<K, V>);
 
 type TypedOperation<K, V> =
-  | Omit<AbstractBatchPutOperation<unknown, K, V>, 'sublevel'>
+  | Omit<AbstractBatchPutOperation<unknown, K, V | OtherBytes<V>>, 'sublevel'>
   | Omit<AbstractBatchDelOperation<unknown, K>, 'sublevel'>;
 
 type EachOperation<Levels extends readonly unknown[], K, V> = {
@@ -62,6 +70,7 @@ declare module 'abstract-level' {
     iterator<K = KDefault, V = VDefault>(
       options: OptionalBounds<AbstractIteratorOptions<K, V>, K>,
     ): AbstractIterator<this, K, V>;
+    iterator<L>(this: L, options: ScanOf<L>): AbstractIterator<L, KeyOf<L>, ValueOf<L>>;
     iterator<K = KDefault, V = VDefault>(
       options: AbstractIteratorOptions<K, V>,
     ): AbstractIterator<this, K, V>;
@@ -69,6 +78,7 @@ declare module 'abstract-level' {
     keys<K = KDefault>(
       options: OptionalBounds<AbstractKeyIteratorOptions<K>, K>,
     ): AbstractKeyIterator<this, K>;
+    keys<L>(this: L, options: ScanOf<L>): AbstractKeyIterator<L, KeyOf<L>>;
     keys<K = KDefault>(options: AbstractKeyIteratorOptions<K>): AbstractKeyIterator<this, K>;
     values(
       options: OwnScanOptions<KDefault, VDefault>,
@@ -76,9 +86,19 @@ declare module 'abstract-level' {
     values<K = KDefault, V = VDefault>(
       options: OptionalBounds<AbstractValueIteratorOptions<K, V>, K>,
     ): AbstractValueIterator<this, K, V>;
+    values<L>(this: L, options: ScanOf<L>): AbstractValueIterator<L, KeyOf<L>, ValueOf<L>>;
     values<K = KDefault, V = VDefault>(
       options: AbstractValueIteratorOptions<K, V>,
     ): AbstractValueIterator<this, K, V>;
+    clear<L>(this: L, options: AbstractClearOptions<KeyOf<L>>): Promise<void>;
+    clear<K = KDefault>(options: AbstractClearOptions<K>): Promise<void>;
+    put(key: KDefault, value: OtherBytes<VDefault>): Promise<void>;
+    put(key: KDefault, value: VDefault): Promise<void>;
+    put<K = KDefault, V = VDefault>(
+      key: K,
+      value: V,
+      options: AbstractPutOptions<K, V>,
+    ): Promise<void>;
     batch(operations: AbstractBatchOperation<this, KDefault, VDefault>[]): Promise<void>;
     batch<Levels extends readonly unknown[]>(
       operations: LevelOperations<Levels, KDefault, VDefault>,

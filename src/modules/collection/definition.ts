@@ -64,15 +64,19 @@ export interface StoredDefinition {
   readonly dropId?: string | undefined;
 }
 
-const newestFormat = 3;
+const newestFormat = 4;
+const temporalTypes = ['instant', 'plainDate', 'duration'];
 const firstShape: StoredShape = { revision: 0, oldest: 0, migrated: 0, defaults: [], computed: [] };
 export const indexesMax = 64;
 
 /**
- * The oldest format that can describe a collection: 2 has paths, nulls and shapes, and 3 a drop
- * that is under way. Every write reads the definition, and refuses a format that it does not know.
+ * The oldest format that can describe a collection: 2 has paths, nulls and shapes, 3 a drop that
+ * is under way, and 4 Temporal's values in keys or entries. Every write reads the definition, and
+ * refuses a format that it does not know.
  */
-function formatFor({ indexes, shape, dropId }: Omit<StoredDefinition, 'format'>): number {
+function formatFor({ indexes, shape, types, dropId }: Omit<StoredDefinition, 'format'>): number {
+  const sorted = Object.values(types ?? {}).flat();
+  if (sorted.some((type) => temporalTypes.includes(type))) return 4;
   if (dropId !== undefined) return 3;
   if (shape !== undefined) return 2;
   return indexes.some((index) => nullOrderOf(index) !== undefined || index.hasPaths) ? 2 : 1;
@@ -272,7 +276,7 @@ export function encodedDefinition(given: Omit<StoredDefinition, 'format'>): Buff
   const { revision, computed } = shapeIn(given);
   const shape = revision > 0 || computed.length > 0 ? given.shape : undefined;
   const types = typesAmong(given, sortedFields(given));
-  const format = formatFor({ key, indexes, shape, dropId });
+  const format = formatFor({ key, indexes, shape, types, dropId });
   const definition: StoredDefinition = { format, id, secret, key, indexes, shape, types, dropId };
   return Buffer.from(JSON.stringify(definition));
 }

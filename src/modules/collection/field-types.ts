@@ -6,16 +6,17 @@
  * definition in its own commit, so of two first writes one conflicts, and an abort leaves no type.
  * A field accepts its stored types and those that the program declares; without either, any type.
  */
-import { types as utilTypes } from 'node:util';
 import {
   decodeTuple,
+  type KeyPartType,
+  keyPartTypes,
+  objectPartType,
   type PartType,
   partType,
-  partTypes,
   shown,
   typeMismatch,
 } from '../../api/level/index.ts';
-import { invalid, isBytes } from '../../runtime/base/index.ts';
+import { invalid } from '../../runtime/base/index.ts';
 import { optionsAmong } from '../common/index.ts';
 import {
   type CollectionReader,
@@ -27,7 +28,7 @@ import {
 import { fieldValues, isList, isPath, ownField } from './field-paths.ts';
 import { asBuffers, type CollectionLayout, type Fields, invalidRecord } from './layout.ts';
 import { type GivenBounds, isSamePart, rangeNames, type Sorting } from './ranges.ts';
-import type { KeyPartType, QueryOptions } from './types.ts';
+import type { QueryOptions } from './types.ts';
 
 /** Rejects with THEMIS_CONFIG_INVALID. */
 export type TypeCheck = (reader: CollectionReader, options: QueryOptions) => Promise<void>;
@@ -42,7 +43,6 @@ interface FieldRule {
 
 /** Among the stored types of a field: a record may have several entries because of it. */
 const arrayMark = 'array';
-const fieldTypes = partTypes.filter((type) => type !== 'null');
 /** A definition belongs to the layout that has parsed it. */
 const cachedRules = new WeakMap<StoredDefinition, ReadonlyMap<string, FieldRule>>();
 
@@ -57,10 +57,10 @@ export function checkedTypes(
       if (
         Array.isArray(types) &&
         types.length > 0 &&
-        types.every((one) => fieldTypes.includes(one))
+        types.every((one) => keyPartTypes.includes(one))
       )
         return [field, [...types]];
-      const wanted = `an array with some of ${fieldTypes.join(', ')}`;
+      const wanted = `an array with some of ${keyPartTypes.join(', ')}`;
       throw invalid(`The types of ${field} are ${shown(types)}; give ${wanted}.`);
     }),
   );
@@ -98,8 +98,7 @@ export function mayHaveArray(definition: StoredDefinition, field: string): boole
 /** Null for an empty value, and for one that cannot be sorted. */
 export function sortedType(value: unknown): PartType | null {
   if (value === undefined || value === null) return null;
-  const sorts = typeof value !== 'object' || utilTypes.isDate(value) || isBytes(value);
-  return sorts ? partType(value) : null;
+  return typeof value === 'object' ? objectPartType(value) : partType(value);
 }
 
 /**

@@ -3,9 +3,10 @@
  * entries of two formulas. The definition has a hash of each function's source. A bundler changes
  * the source, too, so another hash only leads to a comparison with the stored values.
  */
-import { isDeepStrictEqual } from 'node:util';
+
 import type { SignalOptions } from '../../api/level/index.ts';
 import { keepAlivePause, keepProcessAlive, nodeTimers } from '../../runtime/io/index.ts';
+import { isSameData } from '../common/index.ts';
 import { type ByteDatabase, type StoredDefinition, shapeIn, sortedFields } from './definition.ts';
 import { ownField } from './field-paths.ts';
 import {
@@ -52,7 +53,7 @@ export async function checkFormulas(
     if (revisionOfRecord(value) !== shape.revision) continue;
     try {
       for (const field of fields) {
-        if (isDeepStrictEqual(shape.recomputed(field, record), record[field])) continue;
+        if (isSameData(shape.recomputed(field, record), record[field])) continue;
         if (await isRepeatable(layout, field, record)) throw changedFormula(layout, field);
         fields.delete(field);
       }
@@ -67,7 +68,7 @@ async function isRepeatable({ shape }: CollectionLayout, field: string, record: 
   const first = shape.recomputed(field, record);
   await keepAlivePause({ timers: nodeTimers(), keepAlive: keepProcessAlive }, clockPauseMs);
   for (let trial = 0; trial < randomTrials; trial++)
-    if (!isDeepStrictEqual(shape.recomputed(field, record), first)) return false;
+    if (!isSameData(shape.recomputed(field, record), first)) return false;
   return true;
 }
 

@@ -21,7 +21,6 @@ export type {
   IndexDefinition,
   IndexProgress,
   KeyFields,
-  KeyPartType,
   Migration,
   MigrationProgress,
   PageOptions,

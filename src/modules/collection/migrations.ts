@@ -2,9 +2,10 @@
  * Runs a program's migrations, computed fields and schema on scanned records. The rehearsal and the
  * pass both use this file, so the pass accepts every record that the rehearsal has accepted.
  */
-import { isDeepStrictEqual } from 'node:util';
+
 import { isThemisError, type ThemisError } from '../../runtime/base/index.ts';
 import { nodeClock } from '../../runtime/io/index.ts';
+import { isSameData } from '../common/index.ts';
 import {
   type CollectionLayout,
   type Fields,
@@ -138,7 +139,7 @@ function checkComputedAsBefore(
   if (computed.length === 0 || revisionOfRecord(old) < oldest) return;
   const before = recordIn(old, key);
   const field = computed.find(
-    (one) => before[one] !== undefined && !isDeepStrictEqual(before[one], record[one]),
+    (one) => before[one] !== undefined && !isSameData(before[one], record[one]),
   );
   if (field === undefined) return;
   const advice =

@@ -1,9 +1,8 @@
 /** The shape that a program gives its records beyond their schema: migrations and computed fields. */
 import { hash } from 'node:crypto';
-import { isDeepStrictEqual } from 'node:util';
 import { shown } from '../../api/level/index.ts';
 import { invalid, isThemisError, messageOf, must, ThemisError } from '../../runtime/base/index.ts';
-import { cborEncoding, copyOfData, hasFields, optionsAmong } from '../common/index.ts';
+import { cborEncoding, copyOfData, hasFields, isSameData, optionsAmong } from '../common/index.ts';
 import { ownField } from './field-paths.ts';
 
 type PlainRecord = Readonly<Record<string, unknown>>;
@@ -170,7 +169,7 @@ export class RecordShape implements Revisions {
         const value = run(field, compute, record);
         for (const one of read) {
           const resultWith = (given: unknown) => run(field, compute, { ...record, [one]: given });
-          if (isDeepStrictEqual(resultWith(copyOfData(values[one])), value)) continue;
+          if (isSameData(resultWith(copyOfData(values[one])), value)) continue;
           if (dependsOn(values[one], resultWith)) throw readByComputed(one);
         }
         record[field] = value;
@@ -210,10 +209,9 @@ function dependsOn(value: unknown, resultWith: (given: unknown) => unknown): boo
   const pair = () => [resultWith(undefined), resultWith(copyOfData(value))];
   for (let trial = 0; trial < readTrials; trial++) {
     const [without, informed] = pair();
-    if (isDeepStrictEqual(without, informed)) return false;
+    if (isSameData(without, informed)) return false;
     const again = pair();
-    if (!isDeepStrictEqual(without, again[0]) && !isDeepStrictEqual(informed, again[1]))
-      return false;
+    if (!isSameData(without, again[0]) && !isSameData(informed, again[1])) return false;
   }
   return true;
 }
@@ -228,7 +226,7 @@ function refuseMissedReads(
   run: (added: PlainRecord) => PlainRecord,
 ): void {
   for (const [field, value] of Object.entries(values)) {
-    if (isDeepStrictEqual(value, result[field])) continue;
+    if (isSameData(value, result[field])) continue;
     let trials = 0;
     while (trials < readTrials && seemsToRead(field, value, run)) trials++;
     if (trials === readTrials) throw readByComputed(field);
@@ -254,12 +252,12 @@ function seemsToRead(
   };
   const [without, byName] = [run({}), resultWith(field)];
   const changes = Object.keys({ ...without, ...byName }).filter(
-    (one) => !isDeepStrictEqual(without[one], byName[one]),
+    (one) => !isSameData(without[one], byName[one]),
   );
   if (changes.length === 0) return false;
-  if (changes.includes(field) && isDeepStrictEqual(byName[field], value)) return true;
+  if (changes.includes(field) && isSameData(byName[field], value)) return true;
   const renamed = resultWith(`${field}?`);
-  return changes.some((one) => isDeepStrictEqual(without[one], renamed[one]));
+  return changes.some((one) => isSameData(without[one], renamed[one]));
 }
 
 export function withDefaults(record: PlainRecord, defaults: PlainRecord): PlainRecord {

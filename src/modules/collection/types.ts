@@ -6,7 +6,12 @@ import type {
   Watch,
   WithoutValues,
 } from '../../api/database/index.ts';
-import type { KeyPart, SignalOptions, WriteConditions } from '../../api/level/index.ts';
+import type {
+  KeyPart,
+  KeyPartType,
+  SignalOptions,
+  WriteConditions,
+} from '../../api/level/index.ts';
 import type { Lifetime } from '../../store/writes/index.ts';
 
 /** A schema of zod, valibot, arktype or another library that follows https://standardschema.dev. */
@@ -84,9 +89,6 @@ type PartOf<Value> = unknown extends Value ? KeyPart : NonNullable<ListElement<V
 export type PartsOf<T, Fields, Empty = never> = Fields extends { readonly fields: infer Listed }
   ? PartsOf<T, Listed, 'nulls' extends keyof Fields ? null : never>
   : { readonly [At in keyof Fields]: PartOf<ValueAtPath<T, Fields[At]>> | Empty };
-
-/** A type that a field of a key or an index can have. */
-export type KeyPartType = 'string' | 'number' | 'bigint' | 'boolean' | 'date' | 'bytes';
 
 export interface IndexProgress {
   readonly index: string;

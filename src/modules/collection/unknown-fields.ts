@@ -3,8 +3,8 @@
  * An update keeps such a field if its function returns the stored value. The function may move an
  * object, also to another list, so a field is recognized by its name and value, not by its path.
  */
-import { inspect, isDeepStrictEqual, types } from 'node:util';
-import { copyOfData, hasFields } from '../common/index.ts';
+import { inspect, types } from 'node:util';
+import { copyOfData, hasFields, isSameData } from '../common/index.ts';
 import { ownField } from './field-paths.ts';
 import type { Fields } from './layout.ts';
 
@@ -68,7 +68,7 @@ function agreeInCommonFields(input: unknown, output: unknown): boolean {
   const [given, results] = [elementsOf(input), elementsOf(output)];
   if (given !== null && results !== null)
     return given.every((one, at) => agreeInCommonFields(one, results[at]));
-  if (!hasFields(input) || !hasFields(output)) return isDeepStrictEqual(input, output);
+  if (!hasFields(input) || !hasFields(output)) return isSameData(input, output);
   return Object.entries(input).every(([field, value]) => {
     const result = ownField(output, field);
     return value === undefined || result === undefined || agreeInCommonFields(value, result);

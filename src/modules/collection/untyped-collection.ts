@@ -4,7 +4,12 @@
  * caller vouches for the work of migrations that are functions, and for computed fields.
  */
 import type { Themis } from '../../api/database/index.ts';
-import { needsNoHistory, type SignalOptions, storedParts } from '../../api/level/index.ts';
+import {
+  needsNoHistory,
+  type PartType,
+  type SignalOptions,
+  storedParts,
+} from '../../api/level/index.ts';
 import { assert, invalid, latin1, messageOf } from '../../runtime/base/index.ts';
 import { pagesOf } from '../../storage/state/index.ts';
 import { cborEncoding, checkName, optionsAmong, wholeNumber } from '../common/index.ts';
@@ -197,17 +202,17 @@ export class UntypedCollection {
     return sortingBy(this.#layout, this.#index(index));
   }
 
-  /** A stored value of the field after `head`, with the type of `like` if there is such a value. */
+  /** A stored value of the field after `head`, with the given type if there is such a value. */
   async storedPart(
     index: string | null,
     head: readonly unknown[],
-    like: unknown,
+    type: PartType,
   ): Promise<unknown> {
     const options = { ...asBuffers, limit: 1, signal: this.#signal };
     const firstKey = async (gte: Buffer, lt: Buffer) =>
       (await this.#db.keys({ ...options, gte, lt }).all())[0];
     const { prefix, nulls = 'last' } = this.sorting(index);
-    return (await storedParts({ prefix, nulls, firstKey }, head, like))?.[head.length];
+    return (await storedParts({ prefix, nulls, firstKey }, head, type))?.[head.length];
   }
 
   /** The records of a range, at one point in time. */

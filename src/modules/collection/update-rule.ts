@@ -20,8 +20,8 @@
  * It refuses anything else, and a change of a field that it would have to keep. Nested fields that
  * the schema strips are set aside first (unknown-fields.ts), so their siblings can change.
  */
-import { isDeepStrictEqual, types } from 'node:util';
-import { copyOfData, hasFields } from '../common/index.ts';
+import { isPointInTime } from '../../runtime/base/index.ts';
+import { copyOfData, hasFields, isSameData } from '../common/index.ts';
 import { type Fields, invalidRecord } from './layout.ts';
 import { outputOf, validated } from './schema.ts';
 import type { StandardSchema } from './types.ts';
@@ -91,8 +91,8 @@ function withUntouched(stored: unknown, input: unknown, base: unknown, output: u
     );
   if (hasFields(output) && hasFields(input))
     return Object.fromEntries(Object.keys(output).map((name) => [name, part(name)]));
-  const isAsStored = stored !== undefined && isDeepStrictEqual(input, stored);
-  return isAsStored && isDeepStrictEqual(output, base) ? stored : output;
+  const isAsStored = stored !== undefined && isSameData(input, stored);
+  return isAsStored && isSameData(output, base) ? stored : output;
 }
 
 function wouldAlter(field: string): Error {
@@ -103,10 +103,7 @@ function wouldAlter(field: string): Error {
 
 /** The update has changed neither the field nor the schema's result for it. */
 function isAsBefore(field: string, { stored, input, output, base }: CheckedUpdate): boolean {
-  return (
-    isDeepStrictEqual(input[field], stored[field]) &&
-    isDeepStrictEqual(output[field], base?.[field])
-  );
+  return isSameData(input[field], stored[field]) && isSameData(output[field], base?.[field]);
 }
 
 /**
@@ -124,7 +121,7 @@ async function derivedFrom(
     transformed.map((field) => [field, beforeFactor(input[field], output[field])]),
   );
   // The variants differ only in numbers.
-  const variants = isDeepStrictEqual(results, firstInputs) ? [results] : [results, firstInputs];
+  const variants = isSameData(results, firstInputs) ? [results] : [results, firstInputs];
   const derived: string[] = [];
   for (const others of variants) {
     const before = await resultFor(schema, copyOfData({ ...stored, ...others }));
@@ -133,9 +130,9 @@ async function derivedFrom(
     if (after === null) continue;
     for (const [field, result] of Object.entries(output)) {
       // A time or a random value changes in every run.
-      const isSteady = isDeepStrictEqual(repeated?.[field], result);
-      if (kept.includes(field) || !isSteady || isDeepStrictEqual(after[field], result)) continue;
-      if (!Object.hasOwn(stored, field) || !isDeepStrictEqual(after[field], before?.[field]))
+      const isSteady = isSameData(repeated?.[field], result);
+      if (kept.includes(field) || !isSteady || isSameData(after[field], result)) continue;
+      if (!Object.hasOwn(stored, field) || !isSameData(after[field], before?.[field]))
         throw wouldAlter(field);
       derived.push(field);
     }
@@ -156,9 +153,9 @@ async function verdictOn(
 ): Promise<'store' | 'merge' | 'keep' | 'refuse'> {
   const { schema, stored, input, output, base } = update;
   const result = output[field];
-  const isUntouched = isDeepStrictEqual(input[field], stored[field]);
+  const isUntouched = isSameData(input[field], stored[field]);
   const givesResult = async (record: Fields) =>
-    isDeepStrictEqual((await resultFor(schema, copyOfData(record)))?.[field], result);
+    isSameData((await resultFor(schema, copyOfData(record)))?.[field], result);
   if (base === null ? !isUntouched : hasAllOf(base[field], stored[field])) {
     // A factor leaves 0 as it is, and yet transforms the changed value a second time.
     const mayHideFactor = base !== null && !isUntouched && stored[field] === 0;
@@ -216,18 +213,18 @@ const timeMin = 1e9;
 
 function isTime(value: unknown): boolean {
   if (typeof value === 'string') return /^\d{4}-\d\d-\d\d[T ]\d\d:/.test(value);
-  return types.isDate(value) || (typeof value === 'number' && value > timeMin);
+  return isPointInTime(value) || (typeof value === 'number' && value > timeMin);
 }
 
 function isEqualOrTime(output: unknown, input: unknown): boolean {
-  return isDeepStrictEqual(output, input) || isTime(output);
+  return isSameData(output, input) || isTime(output);
 }
 
 /** Whether `output` differs from `input` only by further fields, such as defaults. */
 function hasAllOf(
   output: unknown,
   input: unknown,
-  isSame: (output: unknown, input: unknown) => boolean = isDeepStrictEqual,
+  isSame: (output: unknown, input: unknown) => boolean = isSameData,
 ): boolean {
   if (output === input || input === undefined) return true;
   if (Array.isArray(output) && Array.isArray(input) && output.length === input.length) {

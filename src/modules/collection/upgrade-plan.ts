@@ -1,8 +1,7 @@
 /** Compares a program's definition of a collection with the stored one. Nothing here does I/O. */
 import { randomUUID } from 'node:crypto';
-import { isDeepStrictEqual, types } from 'node:util';
-import { invalid } from '../../runtime/base/index.ts';
-import { cborEncoding } from '../common/index.ts';
+import { invalid, isPointInTime } from '../../runtime/base/index.ts';
+import { cborEncoding, isSameData } from '../common/index.ts';
 import {
   definitionChanged,
   indexesMax,
@@ -152,7 +151,7 @@ function checkSameStep(
   }
   if (!defaults || step.kind !== 'defaults') return;
   const field = Object.keys(defaults).find(
-    (one) => !types.isDate(defaults[one]) && !isDeepStrictEqual(defaults[one], step.defaults[one]),
+    (one) => !isPointInTime(defaults[one]) && !isSameData(defaults[one], step.defaults[one]),
   );
   if (field === undefined) return;
   const why = `has run migration ${number} with another default for ${field}`;

@@ -1,12 +1,26 @@
 /**
  * Values as CBOR (RFC 8949), written by cbor-x without its own extensions. Dates have tag 1, large
- * bigints 2 and 3, sets 258 and maps 259. cbor-x would change some values in silence, so `storable`
- * refuses or converts those first.
+ * bigints 2 and 3, sets 258 and maps 259, and typed arrays those of RFC 8746. A value of Temporal
+ * is tag 27 with its class and its content, as in ['Instant', '2030-01-01T00:00:00Z'].
+ *
+ * cbor-x would change some values in silence, so `storable` refuses or converts those first.
  */
 import { types } from 'node:util';
+import { Tag } from 'cbor-x/decode';
 import { addExtension, Encoder } from 'cbor-x/encode';
 import { shown } from '../../api/level/index.ts';
-import { bufferOf, isBytes, ThemisError } from '../../runtime/base/index.ts';
+import {
+  bufferOf,
+  isBytes,
+  type TemporalClass,
+  ThemisError,
+  temporalClass,
+  temporalContent,
+  temporalFrom,
+  typedArrayClass,
+  typedArrayClasses,
+  typedArrayTags,
+} from '../../runtime/base/index.ts';
 
 /** Also ends a cycle. */
 const depthMax = 64;
@@ -14,21 +28,22 @@ const byteOrderMark = '\ufeff';
 
 const cbor = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 
-/** cbor-x drops the byte order mark of a long string, so tag 273 (WTF-8) carries its bytes. */
-class MarkedString {
-  readonly text: string;
+/** cbor-x drops the byte order mark of a long string, so this tag (WTF-8) carries its bytes. */
+const markedStringTag = 273;
+const temporalTag = 27;
 
-  constructor(text: string) {
-    this.text = text;
-  }
+/** The types of cbor-x demand an encoder, too. */
+function addDecoder<Content>(tag: number, decode: (content: Content) => unknown): void {
+  addExtension({ tag, decode } as never);
 }
 
-addExtension({
-  Class: MarkedString,
-  tag: 273,
-  encode: ({ text }: MarkedString, encode) => encode(new Uint8Array(Buffer.from(text))),
-  decode: (bytes: Uint8Array) => bufferOf(bytes).toString() as never,
-});
+addDecoder(markedStringTag, (bytes: Uint8Array) => bufferOf(bytes).toString());
+addDecoder(temporalTag, ([name, content]: [TemporalClass, unknown]) => temporalFrom(name, content));
+// cbor-x would return a view of its input, whose `buffer` has other bytes, too.
+for (const name of typedArrayClasses) {
+  const Class: new (buffer: ArrayBuffer) => object = globalThis[name];
+  addDecoder(typedArrayTags[name], (bytes: Uint8Array) => new Class(new Uint8Array(bytes).buffer));
+}
 
 /** An encoding for sublevels. Decoded bytes are Buffers that share the memory of the input. */
 export const cborEncoding = {
@@ -45,20 +60,29 @@ export const cborEncoding = {
 function storable(value: unknown, path: PropertyKey[] = []): unknown {
   if (typeof value === 'string') {
     if (!value.isWellFormed()) throw unstorable(path, 'has half a surrogate pair');
-    return value.startsWith(byteOrderMark) ? new MarkedString(value) : value;
+    if (!value.startsWith(byteOrderMark)) return value;
+    return new Tag(plainBytes(Buffer.from(value)), markedStringTag);
   }
   if (typeof value === 'function' || typeof value === 'symbol') throw noData(path, value);
   if (typeof value !== 'object' || value === null) return value;
   if (path.length > depthMax) throw unstorable(path.slice(0, 3), 'has a cycle, or is too deep');
   if (Array.isArray(value)) return Array.from(value, (one, at) => member(one, path, at));
   if (hasFields(value)) return fields(value, path);
-  if (isBytes(value)) return new Uint8Array(value.buffer, value.byteOffset, value.length);
+  if (isBytes(value)) return plainBytes(value);
   if (types.isSet(value)) return new Set(storable([...value], path) as unknown[]);
   if (types.isMap(value)) return new Map(storable([...value], path) as [unknown, unknown][]);
   // CBOR has seconds as a double, which is exact up to the year 70,000.
   const ms = types.isDate(value) ? value.getTime() : Number.NaN;
   if (Math.round((ms / 1000) * 1000) === ms) return new Date(ms);
+  if (types.isAnyArrayBuffer(value)) return new Uint8Array(value);
+  const [time, array] = [temporalClass(value), typedArrayClass(value)];
+  if (time) return new Tag([time, temporalContent(value)], temporalTag);
+  if (array) return new Tag(plainBytes(value as ArrayBufferView), typedArrayTags[array]);
   throw noData(path, value);
+}
+
+function plainBytes({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, byteLength);
 }
 
 /** True for a plain object of any realm. */
@@ -87,7 +111,8 @@ function fields(object: Readonly<Record<string, unknown>>, path: PropertyKey[]):
 }
 
 function noData(path: readonly PropertyKey[], value: unknown): ThemisError {
-  const wanted = 'plain objects, arrays, primitives, valid dates, bytes, maps and sets';
+  const wanted =
+    'plain objects, arrays, primitives, valid dates, values of Temporal, typed arrays, maps and sets';
   return unstorable(path, `is ${shown(value)}; give ${wanted}`);
 }
 

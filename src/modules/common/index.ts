@@ -4,6 +4,6 @@
  */
 export { type AnyDatabase, checkName, optionsAmong, wholeNumber } from './arguments.ts';
 export { cborEncoding, hasFields } from './cbor.ts';
-export { copyOfData } from './copy-of-data.ts';
+export { copyOfData, isSameData } from './copy-of-data.ts';
 export { joinTransaction } from './join-transaction.ts';
 export { PageDecoder, unusual } from './page-decoder.ts';

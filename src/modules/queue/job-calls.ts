@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ModulePart } from '../../api/database/index.ts';
 import { type AnyLevel, shown, storedKey } from '../../api/level/index.ts';
-import { invalid } from '../../runtime/base/index.ts';
+import { durationMs, instantMs, invalid } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import type { Clock } from '../../runtime/io/index.ts';
 import { isTime } from '../../store/writes/index.ts';
@@ -183,7 +183,8 @@ function newJob(clock: Clock, id: string, dueMs: number, priority: number): JobS
   return { token: randomUUID(), slot: [...time, serial++, id], dueMs, priority, attempts: 0 };
 }
 
-function checkedDueMs({ delayMs, dueMs }: AddOptions, nowMs: number): number {
+function checkedDueMs(options: AddOptions, nowMs: number): number {
+  const [delayMs, dueMs] = [durationMs(options.delayMs), instantMs(options.dueMs)];
   if (delayMs !== undefined && dueMs !== undefined) {
     throw invalid('delayMs is beside dueMs; give only one of them.');
   }

@@ -1,4 +1,5 @@
 /** The public types of queues. */
+import type { TimeLength, TimePoint } from '../../runtime/base/index.ts';
 import type { Schedule } from './schedule.ts';
 
 /** The calls of a queue, and of `tx.in(queue)`. */
@@ -39,9 +40,9 @@ export interface AddOptions {
    * starts after the running one.
    */
   readonly rerun?: boolean | undefined;
-  readonly delayMs?: number | undefined;
-  /** In place of `delayMs`: milliseconds since 1970. */
-  readonly dueMs?: number | undefined;
+  readonly delayMs?: TimeLength | undefined;
+  /** In place of `delayMs`: milliseconds since 1970, or an instant. */
+  readonly dueMs?: TimePoint | undefined;
   /** Of the jobs that are due, those with the highest number run first. Default 0. */
   readonly priority?: number | undefined;
 }

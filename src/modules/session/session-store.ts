@@ -1,6 +1,6 @@
 /** Sessions as JSON with a TTL. After a logout the id has the value `false` for a day. */
 import { isDeepStrictEqual } from 'node:util';
-import { codeOf, evictOldest } from '../../runtime/base/index.ts';
+import { codeOf, durationMs, evictOldest, type TimeLength } from '../../runtime/base/index.ts';
 import { globalTiming, queueMicrotask } from '../../runtime/io/index.ts';
 import { type AnyDatabase, checkName, optionsAmong, wholeNumber } from '../common/index.ts';
 
@@ -8,7 +8,7 @@ export interface SessionStoreOptions {
   /** The sublevel. Default `sessions`. */
   readonly name?: string | undefined;
   /** A session whose cookie has no expiry ends after this time without a request. Default a day. */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: TimeLength | undefined;
 }
 
 /** The fields that the store reads. */
@@ -68,9 +68,9 @@ export function expressStore<Store extends object>(
  * fastify.register(fastifySession, { store: sessionStore(db), secret });
  */
 export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): SessionStore {
-  const { name = 'sessions', ttlMs = dayMs } = optionsAmong(options, ['name', 'ttlMs']);
+  const { name = 'sessions', ttlMs: ttl = dayMs } = optionsAmong(options, ['name', 'ttlMs']);
   checkName(name, 'a store of sessions');
-  wholeNumber('ttlMs', ttlMs, 1, 2 ** 41);
+  const ttlMs = wholeNumber('ttlMs', durationMs(ttl), 1, 2 ** 41);
   const { use, write, touch, end, each } = storedSessions(db, name, ttlMs);
   return {
     get: (id, callback) => answer(use(id), callback),

@@ -325,7 +325,9 @@ function isTooLong(error: unknown): boolean {
 
 function answerOf(step: string, result: unknown): SagaEvent {
   try {
-    return { kind: 'answered', result: jsonOf('Its result', result) };
+    // A step that ends with `fetch` has taken effect, and must not fail for its response.
+    const isResponse = Object.prototype.toString.call(result) === '[object Response]';
+    return { kind: 'answered', result: isResponse ? {} : jsonOf('Its result', result) };
   } catch (error) {
     return { kind: 'unstorable', error: storedFailure(step, error).error };
   }

@@ -134,7 +134,7 @@ export function jsonOf(what: string, value: unknown): unknown {
     throw invalid(`${what} cannot be written as JSON (${error}); convert it, or leave it out.`);
   }
   if (text === undefined) return undefined;
-  checkLosslessJson(`${what} is stored as JSON, which`, value, text);
+  checkLosslessJson(`${what} is stored as JSON, which`, value);
   return JSON.parse(text);
 }
 

@@ -1,44 +1,68 @@
-/** JSON that refuses the values which `JSON.stringify` turns into `{}` or `null`. */
-import { inspect, types } from 'node:util';
+/**
+ * JSON that refuses the values which `JSON.stringify` would empty or change. An object needs
+ * `toJSON`, or its data must lie in its own fields.
+ */
+import { types } from 'node:util';
 import { invalid } from './errors.ts';
 
-/** Throws THEMIS_CONFIG_INVALID if `text`, the JSON of `data`, lacks content. `who` begins the message. */
-export function checkLosslessJson(who: string, data: unknown, text: string): void {
-  // The search is needed only where the text shows a trace of the loss.
-  const lost = text.includes('{}') || text.includes('null') ? lostIn(data) : null;
+/** Takes data without cycles. Throws THEMIS_CONFIG_INVALID, whose message `who` begins. */
+export function checkLosslessJson(who: string, data: unknown): void {
+  const lost = lostIn(data);
   if (lost === null) return;
-  const advice = types.isPromise(lost) ? 'Await it first.' : 'Convert it first.';
-  throw invalid(`${who} would destroy ${inspect(lost, { depth: -1 }).slice(0, 60)}. ${advice}`);
+  const name = typeof lost === 'number' ? lost : `this ${lost.constructor?.name ?? 'object'}`;
+  throw invalid(`${who} would destroy ${name}. ${adviceFor(lost)}`);
+}
+
+/** Null if JSON keeps the data as it is. */
+export function conversionAdvice(data: unknown): string | null {
+  // A plain object may have a cycle, and `json` advises on its members.
+  return typeof data === 'object' && data !== null && isLost(data) ? adviceFor(data) : null;
+}
+
+function adviceFor(lost: object | number): string {
+  if (typeof lost === 'number' || types.isDate(lost)) return 'Give a valid one, or null.';
+  if (types.isPromise(lost)) return 'Await it first.';
+  if (ArrayBuffer.isView(lost) || types.isAnyArrayBuffer(lost))
+    return "Give an array of numbers, or store it in a collection or with the encoding 'buffer'.";
+  if (Symbol.asyncIterator in lost) return 'Give it to putStream.';
+  if ('stream' in lost) return 'Give its stream() to putStream.';
+  if (Symbol.iterator in lost) return 'Give Array.from of it.';
+  return 'Copy its content into a plain object.';
 }
 
 /** The first value that JSON loses; null for none. */
 function lostIn(data: unknown): object | number | null {
   if (typeof data === 'number') return Number.isFinite(data) ? null : data;
   if (typeof data !== 'object' || data === null) return null;
-  const isPlain = Array.isArray(data) || Object.getPrototypeOf(data) === Object.prototype;
-  if (!isPlain && isLostObject(data)) return data;
-  if ('toJSON' in data) return null;
+  if (isLost(data)) return data;
+  if (hasToJson(data)) return null;
   for (const member of Array.isArray(data) ? data : Object.values(data)) {
-    const lost = lostIn(member);
+    const lost = typeof member === 'string' ? null : lostIn(member);
     if (lost !== null) return lost;
   }
   return null;
 }
 
-function isLostObject(data: object): boolean {
+function hasToJson(data: object): boolean {
+  return typeof (data as { toJSON?: unknown }).toJSON === 'function';
+}
+
+/** Whether the object has content beside its own fields, and no `toJSON` for it. */
+function isLost(data: object): boolean {
+  if (Array.isArray(data) || Object.getPrototypeOf(data) === Object.prototype) return false;
   if (types.isDate(data)) return Number.isNaN(data.getTime());
-  if ('toJSON' in data) return false;
+  if (hasToJson(data) || types.isBoxedPrimitive(data)) return false;
+  // `Object.keys` would list every element of a typed array.
+  if (ArrayBuffer.isView(data)) return true;
   if (types.isMap(data) || types.isSet(data)) return data.size > 0;
-  if (isFileOrStream(data) || isIterator(data)) return true;
-  return types.isPromise(data) || types.isAnyArrayBuffer(data) || types.isRegExp(data);
-}
-
-function isFileOrStream(data: object): boolean {
-  const tag: unknown = Reflect.get(data, Symbol.toStringTag);
-  return tag === 'Blob' || tag === 'File' || tag === 'ReadableStream' || '_readableState' in data;
-}
-
-function isIterator(data: object): boolean {
+  const fields = Object.keys(data);
+  if (Error.isError(data)) return !fields.includes('message');
   const isIterable = Symbol.iterator in data || Symbol.asyncIterator in data;
-  return isIterable && typeof Reflect.get(data, 'next') === 'function';
+  // A stream or an iterator has its content only when it is read.
+  if (isIterable && ('pipe' in data || typeof Reflect.get(data, 'next') === 'function'))
+    return true;
+  // The platform's classes have a tag, and keep their state in internal slots.
+  const tag = Object.prototype.toString.call(data).slice('[object '.length, -1);
+  if (fields.length > 0) return tag !== 'Object' && tag in globalThis;
+  return tag !== 'Object' || isIterable || String(data.constructor).includes('this.#');
 }

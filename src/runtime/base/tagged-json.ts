@@ -1,11 +1,27 @@
 /**
  * JSON for people and other programs that keeps the types of a record. An object with the single
  * member `$date`, `$bigint`, `$bytes` (base64), `$map`, `$set`, `$number` or `$undefined` stands
- * for such a value. A field whose own name begins with `$` gets another one in front.
+ * for such a value. Temporal's values and typed arrays have the names of their classes, such as
+ * `$plainDate` and `$float32Array`. A field whose own name begins with `$` gets a second `$`.
  */
 import { types } from 'node:util';
 import { bufferOf, isBytes } from './bytes.ts';
 import { invalid } from './errors.ts';
+import { temporalClass, temporalClasses, temporalContent, temporalFrom } from './temporal.ts';
+import { type TypedArrayClass, typedArrayClass, typedArrayClasses } from './typed-arrays.ts';
+
+const tagOf = (name: string): string => `$${name.charAt(0).toLowerCase()}${name.slice(1)}`;
+
+/** Each throws for invalid content. */
+const classReaders = new Map<string, (content: unknown) => object>([
+  ...temporalClasses.map((name) => [tagOf(name), temporalFrom.bind(null, name)] as const),
+  ...typedArrayClasses.map((name) => [tagOf(name), typedArrayFrom.bind(null, name)] as const),
+]);
+
+/** Whether the name is the tag of a Temporal class or a typed array. */
+export function isClassTag(name: string): boolean {
+  return classReaders.has(name);
+}
 
 /** The argument for `JSON.stringify`. */
 export function toTagged(value: unknown): unknown {
@@ -18,6 +34,9 @@ export function toTagged(value: unknown): unknown {
   if (types.isDate(value)) return { $date: value.toISOString() };
   if (types.isMap(value)) return { $map: [...value].map(toTagged) };
   if (types.isSet(value)) return { $set: [...value].map(toTagged) };
+  const [time, array] = [temporalClass(value), typedArrayClass(value)];
+  if (time) return { [tagOf(time)]: temporalContent(value) };
+  if (array) return { [tagOf(array)]: Array.from(value as Iterable<unknown>, toTagged) };
   const fields = Object.entries(value);
   return Object.fromEntries(
     fields.map(([name, one]) => [name.replace(/^\$/, '$$$$'), toTagged(one)]),
@@ -30,9 +49,8 @@ export function fromTagged(json: unknown): unknown {
   if (Array.isArray(json)) return json.map(fromTagged);
   const fields = Object.entries(json);
   const [tag = '', content] = fields[0] ?? [];
-  if (fields.length === 1 && /^\$(?:date|bigint|bytes|map|set|number|undefined)$/.test(tag)) {
-    return untagged(tag, content);
-  }
+  const isTag = isClassTag(tag) || /^\$(?:date|bigint|bytes|map|set|number|undefined)$/.test(tag);
+  if (fields.length === 1 && isTag) return untagged(tag, content);
   return Object.fromEntries(
     fields.map(([name, one]) => [name.replace(/^\$\$/, '$'), fromTagged(one)]),
   );
@@ -66,5 +84,22 @@ function untagged(tag: string, content: unknown): unknown {
   if (tag === '$map' && Array.isArray(content) && content.every(isPair)) {
     return new Map(content.map(([key, value]) => [fromTagged(key), fromTagged(value)]));
   }
-  throw invalid(`${JSON.stringify(content).slice(0, 40)} is no valid ${tag}.`);
+  const refusal = () => invalid(`${JSON.stringify(content).slice(0, 40)} is no valid ${tag}.`);
+  const read = classReaders.get(tag);
+  if (read === undefined) throw refusal();
+  try {
+    return read(content);
+  } catch {
+    throw refusal();
+  }
+}
+
+/** A float may be rounded, while an integer must fit. */
+function typedArrayFrom(name: TypedArrayClass, content: unknown): object {
+  const elements = (content as unknown[]).map(fromTagged);
+  const array: ArrayLike<unknown> = Reflect.construct(globalThis[name], [elements]);
+  const isKept = (one: unknown, at: number) =>
+    name.startsWith('Float') ? typeof one === 'number' : one === array[at];
+  if (elements.every(isKept)) return array;
+  throw new RangeError('An element does not fit');
 }

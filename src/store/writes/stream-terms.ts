@@ -13,10 +13,11 @@ import type {
 import { ThemisError } from '../../runtime/base/index.ts';
 import type { WriteOrder } from './ordered-writes.ts';
 import { runOwnTransaction } from './own-transaction.ts';
-import type { Lifetime } from './time-to-live.ts';
 import type { WriteOperation } from './write-operation.ts';
 
-export interface StreamTerms extends Lifetime {
+export interface StreamTerms {
+  readonly ttlMs?: number | undefined;
+  readonly expiresMs?: number | undefined;
   /** The version that the key must have; 0 for no value. */
   readonly version?: number | undefined;
   readonly lease?: Fence | undefined;

@@ -3,19 +3,25 @@
  * time, so every replica deletes the same values.
  */
 import { inspect } from 'node:util';
-import { invalid } from '../../runtime/base/index.ts';
+import {
+  durationMs,
+  instantMs,
+  invalid,
+  type TimeLength,
+  type TimePoint,
+} from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import type { Clock } from '../../runtime/io/index.ts';
 import { expiresMsMax } from '../../storage/state/index.ts';
 
 export interface Lifetime {
   /**
-   * Milliseconds until the value is gone: above 0, up to 100 years, or Infinity for never. Default:
-   * the TTL of its sublevel, or else never.
+   * Milliseconds until the value is gone: above 0, up to 100 years, or Infinity for never. A
+   * duration must have no months or years. Default: the TTL of its sublevel, or else never.
    */
-  readonly ttlMs?: number | undefined;
-  /** The expiry as a time: milliseconds since 1970, as `getEntry` gives it. */
-  readonly expiresMs?: number | undefined;
+  readonly ttlMs?: TimeLength | undefined;
+  /** The expiry as a time: an instant, or milliseconds since 1970 as `getEntry` gives them. */
+  readonly expiresMs?: TimePoint | undefined;
 }
 
 interface WriteOptions extends Lifetime {
@@ -36,22 +42,22 @@ declare module 'abstract-level' {
 /** In 1973. A time in seconds is below this, and would make a value vanish at once. */
 const expiresMsMin = 1e11;
 
-/** Throws THEMIS_CONFIG_INVALID. */
-export function checkTtl(ttlMs: unknown): asserts ttlMs is number | undefined {
-  if (ttlMs === undefined || ttlMs === Number.POSITIVE_INFINITY) return;
-  if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= limits.ttlMsMax) return;
+/** Returns the milliseconds. Throws THEMIS_CONFIG_INVALID. */
+export function checkTtl(given: unknown): number | undefined {
+  const ttlMs = durationMs(given);
+  if (ttlMs === undefined || ttlMs === Number.POSITIVE_INFINITY) return ttlMs;
+  if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= limits.ttlMsMax) return ttlMs;
   const message =
     `ttlMs is ${shown(ttlMs)}; it must be a number of milliseconds above 0 and up to ` +
-    `${limits.ttlMsMax}. Give Infinity for a value that does not expire.`;
+    `${limits.ttlMsMax}, or a duration without months and years. ` +
+    'Give Infinity for a value that does not expire.';
   throw invalid(message);
 }
 
 /** When a value expires that is written now; undefined for never. Throws THEMIS_CONFIG_INVALID. */
-export function expiryOf(
-  { ttlMs, expiresMs }: Lifetime,
-  clock: Pick<Clock, 'wallMs'>,
-): number | undefined {
-  checkTtl(ttlMs);
+export function expiryOf(lifetime: Lifetime, clock: Pick<Clock, 'wallMs'>): number | undefined {
+  const ttlMs = checkTtl(lifetime.ttlMs);
+  const expiresMs = instantMs(lifetime.expiresMs);
   if (expiresMs === undefined) {
     const isLasting = ttlMs === undefined || ttlMs === Number.POSITIVE_INFINITY;
     return isLasting ? undefined : Math.ceil(clock.wallMs() + ttlMs);
@@ -62,7 +68,7 @@ export function expiryOf(
   const message = isValid
     ? 'Both ttlMs and expiresMs are given; leave one of them out.'
     : `expiresMs is ${shown(expiresMs)}; it must be a whole number of milliseconds since 1970, ` +
-      'such as date.getTime(), and not before 1973.';
+      'such as date.getTime(), or an instant, and not before 1973.';
   throw invalid(message);
 }
 

@@ -1,6 +1,6 @@
 /** Records writes and reads of keys as the events that `findWrongKeys` judges. */
 import { crc32 } from 'node:zlib';
-import { codeOf } from '../../../runtime/base/index.ts';
+import { codeOf, durationMs, instantMs } from '../../../runtime/base/index.ts';
 import { machineMs } from '../../../runtime/io/index.ts';
 import type { Lifetime } from '../../../store/writes/index.ts';
 import {
@@ -93,6 +93,6 @@ export function sightings(
 }
 
 function expiryFrom({ ttlMs, expiresMs }: Lifetime): KeyExpiry {
-  if (expiresMs !== undefined) return { kind: 'at', expiresMs };
-  return ttlMs === undefined ? { kind: 'never' } : { kind: 'after', ttlMs };
+  if (expiresMs !== undefined) return { kind: 'at', expiresMs: instantMs(expiresMs) };
+  return ttlMs === undefined ? { kind: 'never' } : { kind: 'after', ttlMs: durationMs(ttlMs) };
 }

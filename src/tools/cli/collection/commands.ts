@@ -172,8 +172,8 @@ const exportLines = dataCommand(
     summary: 'write the records of a collection as JSON lines or CSV',
     about:
       'Writes the definition, each record as it is at one point in time, and their number. Dates ' +
-      'are written as {"$date": ...}, and likewise $bigint, $bytes, $map and $set. CSV has only ' +
-      'the records, with an apostrophe before each string that a spreadsheet would convert.',
+      'are written as {"$date": ...}, and likewise $bigint, $bytes, $map, $set, $instant and ' +
+      'other types. CSV has only the records, with an apostrophe before each string that a spreadsheet would convert.',
     arguments: [name],
     flags: [
       {
@@ -204,9 +204,9 @@ const importLines = dataCommand(
     about:
       'Stores an export of Themis or MongoDB, JSON lines, a JSON array, or CSV with a header. A ' +
       'column is text unless --types names it: string, number, bigint, boolean, date, bytes, ' +
-      'base64, json or jsonb. Records of the same key are replaced and counted, so it can be ' +
-      "repeated. It ends at the first invalid record. Your program's schema does not check the " +
-      'records.',
+      'instant, plainDate, duration, base64, json or jsonb. Records of the same key are replaced ' +
+      'and counted, so it can be repeated. It ends at the first invalid record. ' +
+      "Your program's schema does not check the records.",
     arguments: [
       name,
       { name: 'file', description: 'the records (default: stdin)', isOptional: true },

@@ -122,7 +122,7 @@ export async function rangeOfWords(
       throw usageError(
         `"${labels.prefix}" leaves no field for "${labels.startsWith}"; give only one`,
       );
-    const type = partType((await collection.storedPart(index, prefix, startsWith)) ?? '');
+    const type = partType((await collection.storedPart(index, prefix, 'string')) ?? '');
     if (type !== 'string') {
       const advice = `use "${labels.gte}" and "${labels.lt}"`;
       throw usageError(
@@ -197,7 +197,8 @@ async function partsOfWord(
   if (given[0] === word) await checkOneReading(collection, index, word);
   const parts: unknown[] = [];
   for (const part of given) {
-    const stored = part === null ? undefined : await collection.storedPart(index, parts, part);
+    const stored =
+      part === null ? undefined : await collection.storedPart(index, parts, partType(part));
     const type = partType(stored ?? part);
     const field = String(fields[parts.length]);
     if (type === 'null' || type === partType(part)) parts.push(part);
@@ -220,6 +221,9 @@ const examples = {
   bigint: 'a whole number with all of its digits',
   boolean: 'true or false',
   date: 'a date such as 2030-12-31 or 2030-12-31T23:59:00Z',
+  instant: 'an instant such as 2030-12-31T23:59:00Z',
+  plainDate: 'a date such as 2030-12-31',
+  duration: 'a duration such as PT1H30M',
   bytes: 'base64, or \\x and hexadecimal digits',
 };
 
@@ -242,7 +246,8 @@ async function checkOneReading(
     throw usageError('this index also has records without the field; give [null] or ["null"]');
   if (String(Number(word)) !== word) return;
   for (const reading of [word, Number(word)]) {
-    if (typeof (await collection.storedPart(index, [], reading)) !== typeof reading) return;
+    if (typeof (await collection.storedPart(index, [], partType(reading))) !== typeof reading)
+      return;
   }
   throw usageError(
     `the stored records have numbers and strings here; give [${word}] or ["${word}"]`,

@@ -2,7 +2,7 @@
  * The types of the fields in a collection's key and indexes. Types sort apart, so the string '7'
  * beside the number 7 would be a second record, or an entry that no query finds.
  */
-import { partType } from '../../../api/level/index.ts';
+import { keyPartTypes, partType } from '../../../api/level/index.ts';
 import {
   fieldValues,
   sortedType,
@@ -90,8 +90,8 @@ export class SortedTypes {
       if (values.length > 0 && ++records === sampleRecords) break;
     }
     // The first field of an index has its types one after the other, so the sample has only one.
-    for (const like of records === sampleRecords && fields[0] === field ? valueOfEachType : []) {
-      const part = await this.#collection.storedPart(index, [], like);
+    for (const type of records === sampleRecords && fields[0] === field ? keyPartTypes : []) {
+      const part = await this.#collection.storedPart(index, [], type);
       if (isSortable(part)) types.add(partType(part));
     }
     if (hasList) types.add('json');
@@ -99,8 +99,6 @@ export class SortedTypes {
     return types;
   }
 }
-
-const valueOfEachType = ['', 0, 0n, false, new Uint8Array(), new Date(0)];
 
 /** The collection itself refuses any other value. */
 function isSortable(value: unknown): boolean {

@@ -1,5 +1,10 @@
 /** Users' values as bounded text. */
-import { beginningOf, printableText, toTagged } from '../../../runtime/base/index.ts';
+import {
+  beginningOf,
+  printableText,
+  temporalClass,
+  toTagged,
+} from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import type { CutList, CutText } from '../model.ts';
 
@@ -27,10 +32,10 @@ export function previewOf(value: Uint8Array | string): string {
   return isCut ? `${text}…` : text;
 }
 
-/** A string, a bigint or a date as people write it; any other value as the commands print it. */
+/** A string, a bigint or a time as people write it; any other value as the commands print it. */
 export function fieldText(value: unknown, indent = 0): string {
   if (value instanceof Date) return value.toISOString();
-  if (typeof value !== 'object') return String(value);
+  if (typeof value !== 'object' || temporalClass(value) !== undefined) return String(value);
   return JSON.stringify(toTagged(value), null, indent);
 }
 

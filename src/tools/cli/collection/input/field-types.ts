@@ -1,7 +1,8 @@
 /** Converts text to the types that the user names. It refuses a text that has two readings. */
 import { isDeepStrictEqual } from 'node:util';
+import { keyPartTypes, partType } from '../../../../api/level/index.ts';
 import { mapElements, mapField } from '../../../../modules/collection/index.ts';
-import { isBytes, isThemisError, usageError } from '../../../../runtime/base/index.ts';
+import { fromTagged, isThemisError, usageError } from '../../../../runtime/base/index.ts';
 import type { Settings } from '../../common/settings.ts';
 import type { CsvDialect } from './csv-rows.ts';
 import { checkedZone, type DateStyle, parseDate } from './date-text.ts';
@@ -22,17 +23,7 @@ interface TextSource {
   readonly nulls?: readonly string[] | null;
 }
 
-const fieldTypes = [
-  'string',
-  'number',
-  'bigint',
-  'boolean',
-  'date',
-  'bytes',
-  'base64',
-  'json',
-  'jsonb',
-] as const;
+const fieldTypes = [...keyPartTypes, 'base64', 'json', 'jsonb'] as const;
 
 type FieldType = (typeof fieldTypes)[number];
 
@@ -148,8 +139,7 @@ function isJson(type: FieldType): boolean {
 
 function hasType(value: unknown, type: FieldType): boolean {
   if (isJson(type)) return typeof value !== 'string';
-  if (type === 'date') return value instanceof Date;
-  return type === 'bytes' || type === 'base64' ? isBytes(value) : typeof value === type;
+  return partType(value) === (type === 'base64' ? 'bytes' : type);
 }
 
 function parseAs(type: FieldType, text: string, style: TextStyle, source: TextSource): unknown {
@@ -172,6 +162,13 @@ function parseAs(type: FieldType, text: string, style: TextStyle, source: TextSo
       throw usageError('give true or false, t or f, yes or no, 1 or 0');
     case 'date':
       return parseDate(text, style, source.doubt);
+    case 'instant':
+    case 'plainDate':
+    case 'duration':
+      // Temporal would drop the time.
+      if (type === 'plainDate' && text.includes(':'))
+        throw usageError('give a date without a time');
+      return fromTagged({ [`$${type}`]: text });
     case 'bytes':
       return parseBytes(text, source);
     case 'base64':

@@ -1,6 +1,6 @@
 /** Parses a record from tagged JSON, or from MongoDB's Extended JSON of versions 1 and 2. */
 import type { ExportedDefinition } from '../../../../modules/collection/index.ts';
-import { fromTagged, toTagged, usageError } from '../../../../runtime/base/index.ts';
+import { fromTagged, isClassTag, toTagged, usageError } from '../../../../runtime/base/index.ts';
 import { syntaxAdvice } from '../../backup/text-lines.ts';
 import { belowMilliseconds } from './date-text.ts';
 import { isShortest, isWhole, keepsDigits } from './number-digits.ts';
@@ -192,6 +192,7 @@ function retagged(json: unknown, reading: RecordReading, path: JsonPath, outer?:
 /** MongoDB's update `{"$set": {"a": 1}}` is none. */
 function isTag(name: string, content: unknown): boolean {
   if (name === '$set' || name === '$map') return Array.isArray(content);
+  if (isClassTag(name)) return typeof content === 'string' || Array.isArray(content);
   if (name === '$undefined') return content === true;
   return ['$bigint', '$bytes', '$number'].includes(name) && typeof content === 'string';
 }
