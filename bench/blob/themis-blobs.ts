@@ -90,7 +90,7 @@ async function openBlobs(folder: string): Promise<BlobPeer> {
     compute: computeOf(compute),
     kernel,
     coding,
-    reads: loadFragmentReads(kernel.name, coding.name),
+    reads: loadFragmentReads(kernel.name, coding.name, identity),
     fileSystem,
     clock,
     timers,

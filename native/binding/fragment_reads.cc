@@ -16,7 +16,10 @@ void add_fragment_reads(Napi::Env, Napi::Object) {}
 
 #else
 
+#include "../leveldb/leveldb.h"
+
 #include <fcntl.h>
+#include <snappy.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -31,9 +34,8 @@ void add_fragment_reads(Napi::Env, Napi::Object) {}
 #include "arguments.h"
 #include "state.h"
 
-#if defined(THEMIS_LINUX) && defined(RWF_NOWAIT)
-// Older C libraries than the one that is compiled against may lack it.
-extern "C" ssize_t preadv2(int, const iovec*, int, off_t, int) __attribute__((weak));
+#ifdef THEMIS_LINUX
+#include <sys/syscall.h>
 #endif
 
 namespace themis::binding {
@@ -52,38 +54,54 @@ int VolumeFile::descriptor() {
 namespace {
 
 constexpr uint64_t kNumberMax = (uint64_t{1} << 53) - 1;
-constexpr size_t kReadColumns = 10;
-constexpr size_t kRowsMax = 4096;
+// Bounds the memory of a piece: no stripe of a manifest is longer.
+constexpr uint64_t kStripeBytesMax = 16 << 20;
+// As frameBytes in src/storage/blob/stripe-layout.ts.
+constexpr size_t kFrameBytes = 256 * 1024;
 // Bytes read and verified at a time, so that they are still in the cache when verified.
 constexpr size_t kChunkBytes = 256 * 1024;
 
-struct Row {
+struct Source {
   std::shared_ptr<VolumeFile> volume;
   off_t offset;
-  uint8_t* target;
   kernel::Fragment fragment;
-  bool is_read;
 };
 
-// Fragments that are computed from rows.
-struct Rebuild {
-  size_t first_row;
-  kernel::CodingPlan plan;
-  std::vector<uint8_t*> targets;
+// See AddonPiece in src/runtime/kernel/fragment-reads.ts.
+struct Piece {
+  size_t fragment_bytes, from, to, skip, framed_bytes;
+  std::vector<Source> sources;
+  // Its targets are the lost fragments; without any, the sources hold the range in their order.
+  kernel::Matrix matrix;
+  std::vector<size_t> frames;
+  View<uint8_t> target;
+  bool is_read = false;
 };
 
-struct Job {
-  napi_async_work work = nullptr;
-  napi_ref targets = nullptr;
-  napi_ref done = nullptr;
-  std::vector<Row> rows;
-  std::vector<Rebuild> rebuilds;
+// Bytes [from, to) of a fragment's data.
+struct Range {
+  size_t from, to;
 };
+
+using Memory = std::unique_ptr<uint8_t[]>;
+
+ssize_t read_cached([[maybe_unused]] int descriptor, [[maybe_unused]] const iovec* parts,
+                    [[maybe_unused]] int count, [[maybe_unused]] off_t position) {
+#if defined(THEMIS_LINUX) && defined(__LP64__)
+  // Older C libraries have neither preadv2 nor the name of RWF_NOWAIT.
+  constexpr int kNoWait = 8;
+  return syscall(SYS_preadv2, descriptor, parts, count, position, 0, kNoWait);
+#else
+  errno = ENOTSUP;
+  return -1;
+#endif
+}
 
 // Fills all parts, modifying `parts`. False on an error or at the end of the file.
-bool read_whole(int descriptor, iovec* parts, int count, off_t position) {
+bool read_whole(int descriptor, iovec* parts, int count, off_t position, bool may_wait) {
   while (count > 0) {
-    const ssize_t came = preadv(descriptor, parts, count, position);
+    const ssize_t came = may_wait ? preadv(descriptor, parts, count, position)
+                                  : read_cached(descriptor, parts, count, position);
     if (came < 0 && errno == EINTR) continue;
     if (came <= 0) return false;
     position += came;
@@ -101,73 +119,138 @@ bool read_whole(int descriptor, iovec* parts, int count, off_t position) {
   return true;
 }
 
-bool read_row(const Row& row) {
+// Only whole blocks can be verified. Those that reach beyond the range are read beside the target.
+bool read_range(const Source& source, Range range, uint8_t* target, bool may_wait) {
   static const kernel::Crc32c crc32c = kernel::best_crc32c();
-  alignas(64) static thread_local uint8_t header[kernel::kFragmentHeaderBytes];
-  const kernel::Fragment& fragment = row.fragment;
-  const int descriptor = row.volume->descriptor();
+  alignas(64) uint8_t header[kernel::kFragmentHeaderBytes];
+  const kernel::Fragment& fragment = source.fragment;
+  const int descriptor = may_wait ? source.volume->descriptor() : source.volume->opened();
   if (descriptor < 0) return false;
-  const size_t block = fragment.block_bytes;
+  const size_t block = fragment.block_bytes, first = range.from / block * block;
   const size_t chunk = std::max(block, kChunkBytes / block * block);
-  for (size_t at = 0; at < fragment.bytes; at += chunk) {
-    const size_t end = std::min<size_t>(at + chunk, fragment.bytes);
-    iovec parts[] = {{header, sizeof(header)}, {row.target + at, end - at}};
-    const bool is_first = at == 0;
-    const off_t position = row.offset + static_cast<off_t>(is_first ? 0 : sizeof(header) + at);
-    if (!read_whole(descriptor, is_first ? parts : parts + 1, is_first ? 2 : 1, position)) {
-      return false;
-    }
-    if (is_first && !kernel::is_header_of(crc32c, header, fragment)) return false;
+  const size_t inner_end = range.to == fragment.bytes ? range.to : range.to / block * block;
+  iovec head = {header, sizeof(header)};
+  if (first > 0 && !read_whole(descriptor, &head, 1, source.offset, may_wait)) return false;
+  for (size_t at = first, end; at < range.to; at = end) {
+    const bool is_edge = at < range.from || at >= inner_end;
+    end = is_edge ? std::min<size_t>(at + block, fragment.bytes) : std::min(at + chunk, inner_end);
+    const Memory edge(is_edge ? new uint8_t[end - at] : nullptr);
+    uint8_t* const data = is_edge ? edge.get() : target + (at - range.from);
+    iovec parts[] = {{header, sizeof(header)}, {data, end - at}};
+    const int skipped = at == 0 ? 0 : 1;
+    const off_t position = source.offset + static_cast<off_t>(skipped * sizeof(header) + at);
+    if (!read_whole(descriptor, parts + skipped, 2 - skipped, position, may_wait)) return false;
+    if (at == first && !kernel::is_header_of(crc32c, header, fragment)) return false;
     for (size_t from = at; from < end; from += block) {
-      const uint32_t crc = crc32c(row.target + from, std::min(block, end - from), 0);
+      const uint32_t crc = crc32c(data + (from - at), std::min(block, end - from), 0);
       if (crc != kernel::block_checksum(header, from / block)) return false;
     }
+    const size_t from = std::max(at, range.from), to = std::min(end, range.to);
+    if (is_edge) std::memcpy(target + (from - range.from), data + (from - at), to - from);
   }
   return true;
 }
 
-// True if the start of a fragment is in the page cache, or if that is unknown.
-[[maybe_unused]] bool is_cached([[maybe_unused]] const Row& row) {
-#if defined(THEMIS_LINUX) && defined(RWF_NOWAIT)
-  if (preadv2 == nullptr) return true;
-  uint8_t byte;
-  iovec part = {&byte, 1};
-  const int descriptor = row.volume->descriptor();
-  return descriptor < 0 || preadv2(descriptor, &part, 1, row.offset, RWF_NOWAIT) != -1 ||
-         errno != EAGAIN;
-#else
-  return true;
-#endif
+// The part of a source that the piece reads. A rebuild reads the same part of all.
+Range range_of(const Piece& piece, size_t source) {
+  const size_t bytes = piece.fragment_bytes, first = piece.from / bytes;
+  const bool is_rebuilt = !piece.matrix.targets.empty();
+  if (is_rebuilt && piece.to > (first + 1) * bytes) return {0, bytes};
+  const size_t base = (first + (is_rebuilt ? 0 : source)) * bytes;
+  return {std::max(piece.from, base) - base, std::min(piece.to - base, bytes)};
 }
 
-// Prefetches all uncached fragments at once; read in sequence, each would wait for the disk.
-void fetch([[maybe_unused]] const std::vector<Row>& rows) {
+// Prefetches all uncached sources at once; read in sequence, each would wait for the disk.
+void prefetch([[maybe_unused]] const Piece& piece) {
 #ifdef THEMIS_LINUX
-  for (const Row& row : rows) {
-    if (is_cached(row)) continue;
-    const off_t length = static_cast<off_t>(kernel::kFragmentHeaderBytes + row.fragment.bytes);
-    posix_fadvise(row.volume->descriptor(), row.offset, length, POSIX_FADV_WILLNEED);
+  for (size_t i = 0; i < piece.sources.size(); i += 1) {
+    const Range range = range_of(piece, i);
+    const int descriptor = piece.sources[i].volume->descriptor();
+    const off_t from = piece.sources[i].offset + static_cast<off_t>(range.from);
+    const auto length = static_cast<off_t>(kernel::kFragmentHeaderBytes + range.to - range.from);
+    uint8_t byte;
+    const iovec part = {&byte, 1};
+    if (read_cached(descriptor, &part, 1, from + length - 1) != -1 || errno != EAGAIN) continue;
+    posix_fadvise(descriptor, from, length, POSIX_FADV_WILLNEED);
   }
 #endif
 }
 
-void make(const Rebuild& rebuild, const std::vector<Row>& rows) {
-  const uint8_t* sources[kernel::kShardsMax];
-  const size_t count = rebuild.plan.sources().size();
-  for (size_t i = 0; i < count; i += 1) {
-    const Row& row = rows[rebuild.first_row + i];
-    if (!row.is_read) return;
-    sources[i] = row.target;
+bool read_sources(const Piece& piece, uint8_t* stored, bool may_wait) {
+  for (size_t i = 0; i < piece.sources.size(); i += 1) {
+    const Range range = range_of(piece, i);
+    if (!read_range(piece.sources[i], range, stored, may_wait)) return false;
+    stored += range.to - range.from;
   }
-  const size_t length = rows[rebuild.first_row].fragment.bytes;
-  kernel::multiply_at(rebuild.plan, sources, rebuild.targets.data(), length);
+  return true;
 }
+
+// Fragments that lie wholly within the piece are read or computed in place, the others beside it.
+bool rebuild(const Piece& piece, uint8_t* stored, bool may_wait) {
+  const Range range = range_of(piece, 0);
+  const size_t width = range.to - range.from, count = piece.sources.size();
+  std::vector<uint8_t> numbers = piece.matrix.sources;
+  numbers.insert(numbers.end(), piece.matrix.targets.begin(), piece.matrix.targets.end());
+  const auto start_of = [&](size_t i) { return numbers[i] * piece.fragment_bytes + range.from; };
+  std::vector<Memory> beside(numbers.size());
+  uint8_t* places[kernel::kShardsMax];
+  for (size_t i = 0; i < numbers.size(); i += 1) {
+    const bool is_within = start_of(i) >= piece.from && start_of(i) + width <= piece.to;
+    if (!is_within) beside[i].reset(new uint8_t[width]);
+    places[i] = is_within ? stored + (start_of(i) - piece.from) : beside[i].get();
+    if (i < count && !read_range(piece.sources[i], range, places[i], may_wait)) return false;
+  }
+  kernel::multiply_at({kernel::fastest_coder(), piece.matrix}, places, places + count, width);
+  for (size_t i = 0; i < numbers.size(); i += 1) {
+    const size_t from = std::max(start_of(i), piece.from);
+    const size_t to = std::min(start_of(i) + width, piece.to);
+    if (beside[i] == nullptr || from >= to) continue;
+    std::memcpy(stored + (from - piece.from), places[i] + (from - start_of(i)), to - from);
+  }
+  return true;
+}
+
+bool decompress(const Piece& piece, const uint8_t* stored) {
+  const size_t end = piece.skip + piece.target.length;
+  for (size_t i = 0; i < piece.frames.size(); stored += piece.frames[i], i += 1) {
+    const size_t at = i * kFrameBytes, bytes = std::min(kFrameBytes, piece.framed_bytes - at);
+    const size_t from = std::max(at, piece.skip), to = std::min(at + bytes, end);
+    uint8_t* const target = piece.target.data + (from - piece.skip);
+    if (piece.frames[i] == bytes) {
+      std::memcpy(target, stored + (from - at), to - from);
+      continue;
+    }
+    const Memory edge(to - from < bytes ? new uint8_t[bytes] : nullptr);
+    const auto* block = reinterpret_cast<const char*>(stored);
+    auto* const frame = reinterpret_cast<char*>(edge ? edge.get() : target);
+    size_t length = 0;
+    if (!snappy::GetUncompressedLength(block, piece.frames[i], &length) || length != bytes ||
+        !snappy::RawUncompress(block, piece.frames[i], frame)) {
+      return false;
+    }
+    if (edge) std::memcpy(target, frame + (from - at), to - from);
+  }
+  return true;
+}
+
+bool read_piece(const Piece& piece, bool may_wait) {
+  const Memory framed(piece.frames.empty() ? nullptr : new uint8_t[piece.to - piece.from]);
+  uint8_t* const stored = framed ? framed.get() : piece.target.data;
+  const auto read = piece.matrix.targets.empty() ? read_sources : rebuild;
+  return read(piece, stored, may_wait) && (!framed || decompress(piece, stored));
+}
+
+struct Job {
+  napi_async_work work = nullptr;
+  napi_ref targets = nullptr;
+  napi_ref done = nullptr;
+  std::vector<Piece> pieces;
+};
 
 void execute(napi_env, void* data) {
   Job* job = static_cast<Job*>(data);
-  fetch(job->rows);
-  for (Row& row : job->rows) row.is_read = read_row(row);
-  for (const Rebuild& rebuild : job->rebuilds) make(rebuild, job->rows);
+  for (const Piece& piece : job->pieces) prefetch(piece);
+  for (Piece& piece : job->pieces) piece.is_read = read_piece(piece, true);
 }
 
 void remove(napi_env env, Job* job) {
@@ -179,134 +262,86 @@ void remove(napi_env env, Job* job) {
 
 void complete(napi_env env, napi_status, void* data) {
   Job* job = static_cast<Job*>(data);
-  napi_value done = nullptr, failed = nullptr, global = nullptr;
-  uint32_t failures = 0;
-  const bool can_tell = napi_get_reference_value(env, job->done, &done) == napi_ok &&
-                        napi_create_array(env, &failed) == napi_ok &&
+  napi_value done = nullptr, results = nullptr, global = nullptr;
+  const bool can_call = napi_get_reference_value(env, job->done, &done) == napi_ok &&
+                        napi_create_array(env, &results) == napi_ok &&
                         napi_get_global(env, &global) == napi_ok;
-  for (size_t i = 0; can_tell && i < job->rows.size(); i += 1) {
-    napi_value row = nullptr;
-    if (job->rows[i].is_read) continue;
-    napi_create_uint32(env, static_cast<uint32_t>(i), &row);
-    napi_set_element(env, failed, failures++, row);
+  for (uint32_t i = 0; can_call && i < job->pieces.size(); i += 1) {
+    napi_value is_read = nullptr;
+    napi_get_boolean(env, job->pieces[i].is_read, &is_read);
+    napi_set_element(env, results, i, is_read);
   }
   remove(env, job);
-  if (can_tell) napi_call_function(env, global, done, 1, &failed, nullptr);
+  if (can_call) napi_call_function(env, global, done, 1, &results, nullptr);
 }
 
-// The arguments of a call, apart from the numbers.
-struct Source {
-  napi_env env;
-  State* state;
-  View<const uint8_t> cluster_id;
-  napi_value targets;
+// Takes integers from an array. After one that is missing or out of range, all are 0.
+struct Numbers {
+  View<const double> rest;
+  bool is_sound = true;
+
+  uint64_t take(uint64_t max) {
+    const double number = rest.length > 0 ? *rest.data : -1;
+    is_sound = is_sound && number >= 0 && number <= static_cast<double>(max) &&
+               number == static_cast<double>(static_cast<uint64_t>(number));
+    if (!is_sound) return 0;
+    rest = {rest.data + 1, rest.length - 1};
+    return static_cast<uint64_t>(number);
+  }
 };
 
-// [at, at + length) of a target; null when there is no such place.
-uint8_t* place_in(const Source& source, uint64_t index, uint64_t at, uint64_t length) {
-  napi_value target = nullptr;
-  View<uint8_t> memory;
-  const auto element = static_cast<uint32_t>(index);
-  if (napi_get_element(source.env, source.targets, element, &target) != napi_ok ||
-      !read_view(source.env, target, napi_uint8_array, memory) || at > memory.length ||
-      length > memory.length - at) {
-    return nullptr;
-  }
-  return memory.data + at;
-}
-
-bool integer(double number, uint64_t max, uint64_t& result) {
-  if (!(number >= 0 && number <= static_cast<double>(max))) return false;
-  result = static_cast<uint64_t>(number);
-  return static_cast<double>(result) == number;
-}
-
-// Null, or why the row is refused.
-const char* read_numbers(const Source& source, const double* numbers, Row& row) {
-  uint64_t volume, offset, index, at, bytes, block, blob, stripe, number, digest;
-  const struct {
-    uint64_t* value;
-    uint64_t max;
-  } columns[kReadColumns] = {
-      {&volume, kNumberMax}, {&offset, kNumberMax}, {&index, UINT32_MAX}, {&at, UINT32_MAX},
-      {&bytes, UINT32_MAX},  {&block, UINT32_MAX},  {&blob, kNumberMax},  {&stripe, UINT32_MAX},
-      {&number, UINT8_MAX},  {&digest, UINT32_MAX},
+// True if the piece writes all of its target and nothing else.
+bool fits(const Piece& piece) {
+  if (piece.from >= piece.to || piece.sources.empty()) return false;
+  const size_t first = piece.from / piece.fragment_bytes;
+  const size_t last = (piece.to - 1) / piece.fragment_bytes;
+  const auto is_wanted = [&](uint8_t number) { return number >= first && number <= last; };
+  const auto wanted = [&](const std::vector<uint8_t>& numbers) {
+    return static_cast<size_t>(std::count_if(numbers.begin(), numbers.end(), is_wanted));
   };
-  for (size_t i = 0; i < kReadColumns; i += 1) {
-    if (!integer(numbers[i], columns[i].max, *columns[i].value)) return "a row is no row";
-  }
-  const std::shared_ptr<VolumeFile>* file = source.state->volumes.find(volume);
-  if (file == nullptr) return "the volume is not open";
-  row.target = place_in(source, index, at, bytes);
-  if (row.target == nullptr) return "a row leaves its target";
-  row.volume = *file;
-  row.offset = static_cast<off_t>(offset);
-  row.fragment.blob = blob;
-  row.fragment.stripe = static_cast<uint32_t>(stripe);
-  row.fragment.number = static_cast<uint8_t>(number);
-  row.fragment.digest = static_cast<uint32_t>(digest);
-  row.fragment.bytes = static_cast<uint32_t>(bytes);
-  row.fragment.block_bytes = static_cast<uint32_t>(block);
-  std::memcpy(row.fragment.cluster_id, source.cluster_id.data, kernel::kClusterIdBytes);
-  row.is_read = false;
-  return kernel::has_table(row.fragment) ? nullptr : "a fragment is too long";
+  const kernel::Matrix& matrix = piece.matrix;
+  const bool is_rebuilt = !matrix.targets.empty();
+  if (is_rebuilt && !kernel::is_matrix(matrix)) return false;
+  const size_t count =
+      is_rebuilt ? wanted(matrix.sources) + wanted(matrix.targets) : piece.sources.size();
+  if (count != last - first + 1) return false;
+  if (piece.frames.empty()) return piece.target.length == piece.to - piece.from;
+  size_t stored = 0;
+  for (const size_t frame : piece.frames) stored += frame;
+  const size_t end = piece.skip + piece.target.length;
+  const size_t last_frame = (piece.frames.size() - 1) * kFrameBytes;
+  return stored == piece.to - piece.from && piece.skip < kFrameBytes && end > last_frame &&
+         end <= piece.framed_bytes && piece.framed_bytes <= last_frame + kFrameBytes;
 }
 
-// Reads one rebuild from `numbers` and advances past it. Returns null, or the reason to refuse.
-const char* read_rebuild(const Source& source, const double*& numbers, const double* end,
-                         Job& job) {
-  uint64_t first = 0, count = 0, lost = 0, target = 0;
-  constexpr ptrdiff_t kFixed = 4;
-  if (end - numbers < kFixed || !integer(numbers[0], job.rows.size(), first) ||
-      !integer(numbers[1], job.rows.size() - first, count) ||
-      !integer(numbers[2], kernel::kShardsMax, lost) || !integer(numbers[3], UINT32_MAX, target) ||
-      count == 0 || lost == 0 || count + lost > kernel::kShardsMax) {
-    return "a rebuild is none";
+// Takes what writePiece has written.
+bool take_piece(Numbers& numbers, State& state, const uint8_t* cluster_id, Piece& piece) {
+  kernel::Fragment fragment = {};
+  std::memcpy(fragment.cluster_id, cluster_id, kernel::kClusterIdBytes);
+  fragment.blob = numbers.take(kNumberMax);
+  fragment.stripe = static_cast<uint32_t>(numbers.take(UINT32_MAX));
+  fragment.block_bytes = static_cast<uint32_t>(numbers.take(UINT32_MAX));
+  piece.fragment_bytes = fragment.bytes = static_cast<uint32_t>(numbers.take(kStripeBytesMax));
+  for (size_t* bytes : {&piece.from, &piece.to, &piece.skip, &piece.framed_bytes}) {
+    *bytes = numbers.take(kStripeBytesMax);
   }
-  numbers += kFixed;
-  if (static_cast<uint64_t>(end - numbers) < lost + lost * count) return "a rebuild ends early";
-  const uint32_t bytes = job.rows[first].fragment.bytes;
-  kernel::Matrix matrix;
-  for (uint64_t i = 0; i < count; i += 1) {
-    if (job.rows[first + i].fragment.bytes != bytes) return "a rebuild has rows of two lengths";
-    matrix.sources.push_back(static_cast<uint8_t>(i));
+  for (uint64_t left = numbers.take(kernel::kShardsMax); left > 0; left -= 1) {
+    const std::shared_ptr<VolumeFile>* volume = state.volumes.find(numbers.take(kNumberMax));
+    if (volume == nullptr) return false;
+    const auto offset = static_cast<off_t>(numbers.take(kNumberMax));
+    fragment.number = static_cast<uint8_t>(numbers.take(UINT8_MAX));
+    fragment.digest = static_cast<uint32_t>(numbers.take(UINT32_MAX));
+    piece.sources.push_back({*volume, offset, fragment});
+    piece.matrix.sources.push_back(fragment.number);
   }
-  std::vector<uint8_t*> targets;
-  for (uint64_t i = 0; i < lost; i += 1) {
-    uint64_t at = 0;
-    matrix.targets.push_back(static_cast<uint8_t>(count + i));
-    if (!integer(*numbers++, kNumberMax, at)) return "a rebuild is none";
-    targets.push_back(place_in(source, target, at, bytes));
-    if (targets.back() == nullptr) return "a rebuild leaves its target";
+  piece.frames.resize(numbers.take(kStripeBytesMax / kFrameBytes));
+  for (size_t& frame : piece.frames) frame = numbers.take(kFrameBytes);
+  piece.matrix.targets.resize(numbers.take(kernel::kShardsMax - piece.sources.size()));
+  piece.matrix.coefficients.resize(piece.matrix.targets.size() * piece.sources.size());
+  for (auto* bytes : {&piece.matrix.targets, &piece.matrix.coefficients}) {
+    for (uint8_t& byte : *bytes) byte = static_cast<uint8_t>(numbers.take(UINT8_MAX));
   }
-  for (uint64_t i = 0; i < lost * count; i += 1) {
-    uint64_t coefficient = 0;
-    if (!integer(*numbers++, UINT8_MAX, coefficient)) return "a coefficient is no byte";
-    matrix.coefficients.push_back(static_cast<uint8_t>(coefficient));
-  }
-  const kernel::Coder& coder = kernel::fastest_coder();
-  job.rebuilds.push_back({static_cast<size_t>(first), {coder, matrix}, std::move(targets)});
-  return nullptr;
-}
-
-// Null, or why they are refused.
-const char* read_job(const Source& source, View<const double> rows, View<const double> rebuilds,
-                     Job& job) {
-  const size_t count = rows.length / kReadColumns;
-  if (count == 0 || count > kRowsMax || rows.length % kReadColumns != 0) {
-    return "rows is not 1 to 4096 rows";
-  }
-  job.rows.resize(count);
-  for (size_t i = 0; i < count; i += 1) {
-    const char* reason = read_numbers(source, rows.data + i * kReadColumns, job.rows[i]);
-    if (reason != nullptr) return reason;
-  }
-  const double* numbers = rebuilds.data;
-  const double* end = rebuilds.data + rebuilds.length;
-  while (numbers < end) {
-    if (const char* reason = read_rebuild(source, numbers, end, job)) return reason;
-  }
-  return nullptr;
+  return numbers.is_sound && kernel::has_table(fragment) && fits(piece);
 }
 
 napi_value volume_open(napi_env env, napi_callback_info info) {
@@ -342,27 +377,43 @@ napi_value volume_close(napi_env env, napi_callback_info info) {
 }
 
 napi_value fragments_read(napi_env env, napi_callback_info info) {
-  napi_value values[5];
-  size_t count = 5;
-  View<const double> rows, rebuilds;
-  Source source{env, state_of(env), {}, nullptr};
+  napi_value values[4];
+  size_t count = 4;
+  Numbers numbers;
+  View<const uint8_t> cluster_id;
+  uint32_t pieces = 0;
   napi_valuetype type = napi_undefined;
-  if (napi_get_cb_info(env, info, &count, values, nullptr, nullptr) != napi_ok || count < 5 ||
-      source.state == nullptr || !read_view(env, values[0], napi_float64_array, rows) ||
-      !read_view(env, values[1], napi_float64_array, rebuilds) ||
-      !read_view(env, values[2], napi_uint8_array, source.cluster_id) ||
-      source.cluster_id.length != kernel::kClusterIdBytes ||
-      napi_typeof(env, values[4], &type) != napi_ok || type != napi_function) {
-    return refuse(env, "fragmentsRead takes (rows, rebuilds, clusterId, targets, done)");
+  State* state = state_of(env);
+  if (napi_get_cb_info(env, info, &count, values, nullptr, nullptr) != napi_ok ||
+      state == nullptr || !read_view(env, values[0], napi_float64_array, numbers.rest) ||
+      !read_view(env, values[1], napi_uint8_array, cluster_id) ||
+      cluster_id.length != kernel::kClusterIdBytes ||
+      napi_get_array_length(env, values[2], &pieces) != napi_ok ||
+      napi_typeof(env, values[3], &type) != napi_ok ||
+      (type != napi_function && type != napi_undefined)) {
+    return refuse(env, "fragmentsRead takes (pieces, clusterId, targets, done)");
   }
-  source.targets = values[3];
   auto job = std::make_unique<Job>();
-  if (const char* reason = read_job(source, rows, rebuilds, *job)) return refuse(env, reason);
+  for (uint32_t i = 0; i < pieces; i += 1) {
+    Piece& piece = job->pieces.emplace_back();
+    napi_value target = nullptr;
+    if (napi_get_element(env, values[2], i, &target) != napi_ok ||
+        !read_view(env, target, napi_uint8_array, piece.target) ||
+        !take_piece(numbers, *state, cluster_id.data, piece)) {
+      return refuse(env, "a piece is malformed, or does not fit its target");
+    }
+  }
+  napi_value result = nullptr;
+  if (type == napi_undefined) {
+    const auto read = [](const Piece& piece) { return read_piece(piece, false); };
+    napi_get_boolean(env, std::all_of(job->pieces.begin(), job->pieces.end(), read), &result);
+    return result;
+  }
   napi_value name = nullptr;
   Job* queued = job.release();
   const bool is_queued =
-      napi_create_reference(env, values[3], 1, &queued->targets) == napi_ok &&
-      napi_create_reference(env, values[4], 1, &queued->done) == napi_ok &&
+      napi_create_reference(env, values[2], 1, &queued->targets) == napi_ok &&
+      napi_create_reference(env, values[3], 1, &queued->done) == napi_ok &&
       napi_create_string_utf8(env, "themis:read", NAPI_AUTO_LENGTH, &name) == napi_ok &&
       napi_create_async_work(env, nullptr, name, execute, complete, queued, &queued->work) ==
           napi_ok &&

@@ -18,6 +18,8 @@ class VolumeFile {
 
   // Below 0 while it cannot be opened.
   int descriptor();
+  // Below 0 until a thread has opened it.
+  int opened() const { return descriptor_; }
 
  private:
   const std::string path_;

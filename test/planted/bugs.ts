@@ -452,6 +452,22 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'something else that is sound is absence, not damage',
   },
   {
+    name: 'the reader serves a piece that the addon has refused',
+    file: 'src/storage/blob/blob-reader.ts',
+    find: `return hasFailed ? null : value;`,
+    replace: `return value;`,
+    test: 'test/storage/blob/blob-reader.test.ts',
+    expects: 'with the addon, no flipped bit or lost device changes a byte of any range',
+  },
+  {
+    name: 'the reader computes a lost fragment from a damaged one',
+    file: 'src/storage/blob/read-pieces.ts',
+    find: `return result.kind === 'ok' ? []`,
+    replace: `return result.kind === 'ok' || lost.length > 0 ? []`,
+    test: 'test/storage/blob/blob-reader.test.ts',
+    expects: 'without the addon, no flipped bit or lost device changes a byte of any range',
+  },
+  {
     name: 'repair lets go of the old copy before the new one was read back',
     file: 'src/storage/blob/blob-repair.ts',
     find: `const defect = await value.verify(name, staying);`,

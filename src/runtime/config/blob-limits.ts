@@ -105,7 +105,7 @@ export const blobStreamsWaitingMax = 4_096;
 export const closeStalledMs = 5_000;
 /** Longest value, or range, that is read in one piece; longer ones are streamed. */
 export const blobReadBytesMax = 1 * GiB;
-/** Memory that values are read into before they are copied out. */
+/** Memory in which a node joins the fragments that it has fetched. */
 export const blobReadMemoryBytes = 32 * MiB;
 /** Reads that may wait for a thread before new ones are refused. */
 export const blobReadsWaitingMax = 4_096;
@@ -113,12 +113,14 @@ export const blobReadsWaitingMax = 4_096;
 export const blobReadBatchBytes = 2 * MiB;
 /** Large values of one `getMany` that are read at once. */
 export const getManyBlobsAtOnce = 64;
-/** Bytes after which a batch of direct reads is cut, unless one stripe is longer. */
-export const blobDirectBatchBytes = 512 * KiB;
-/** A direct read that takes this long is taken to be waiting for a slow device. */
-export const blobDirectMs = 100;
-/** Volume files that direct reads keep open. */
-export const directVolumesMax = 256;
+/** Bytes that the addon reads in one task, unless one piece alone is longer. */
+export const blobAddonBatchBytes = 1 * MiB;
+/** A task of the addon that takes this long is taken to be waiting for a slow device. */
+export const blobAddonMs = 100;
+/** Volume files that the addon keeps open for one store. */
+export const addonVolumesMax = 256;
+/** Bytes that one read copies on the event loop, in about 0.3 ms. */
+export const loopReadBytes = 1.25 * MiB;
 /** Attempts to read a value whose fragments keep moving, before it counts as lost. */
 export const blobReadAttempts = 4;
 /** Index entries that garbage collection examines in one tick. */

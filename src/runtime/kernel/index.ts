@@ -22,12 +22,11 @@ export { Coder } from './coder.ts';
 export type { CodingKernel } from './coding-kernel.ts';
 export { isAddonBroken } from './find-addon.ts';
 export {
+  type AddonPiece,
+  type AddonSource,
   type FragmentReads,
-  fragmentRowNumbers,
-  LostShards,
   loadFragmentReads,
-  writeFragmentRow,
-  writeRebuild,
+  shardMask,
 } from './fragment-reads.ts';
 export type { Kernel } from './kernel.ts';
 export { type LoadedKernel, loadKernel } from './load.ts';

@@ -8,40 +8,27 @@
  * which `findGarbage` lists, and never a name without data.
  */
 
-import { assert, Waiters } from '../../runtime/base/index.ts';
+import { assert } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
-import type { DiskMeter, FileSystem, Timing } from '../../runtime/io/index.ts';
-import type { CodingKernel, FragmentReads } from '../../runtime/kernel/index.ts';
 import type { FragmentName } from '../device/index.ts';
 import { startGeneration } from './blob-generation.ts';
 import { type BlobExtent, BlobPins } from './blob-pins.ts';
 import type { BlobDevices } from './blob-ports.ts';
-import { type ByteRange, clamped, partsOfRange, readInChunks } from './blob-read-stream.ts';
-import { BlobReader } from './blob-reader.ts';
+import { type ByteRange, partsOfRange, readInChunks } from './blob-read-stream.ts';
+import { BlobReader, type ReaderDeps } from './blob-reader.ts';
 import type { BlobWriteStream } from './blob-write-stream.ts';
 import type { BlobDraft } from './blob-writer.ts';
 import { BlobWrites, closedError, type WritesDeps } from './blob-writes.ts';
-import { DirectReader } from './direct-reader.ts';
 import { decodeManifest, type Manifest } from './manifest.ts';
-import { readFrames } from './read-frames.ts';
-import { checkReadable, readStripes } from './read-stripes.ts';
 import type { DurableCode } from './redundancy.ts';
 import { type SizedExtent, sizedExtent } from './replaced-values.ts';
-import { SharedSlab } from './shared-slab.ts';
-import { type StripeRange, stripeRanges } from './stripe-layout.ts';
-import { SyncReader } from './sync-reader.ts';
+import type { StripeRange } from './stripe-layout.ts';
 
 /** `memoryBytes` must hold two of the largest stripes. */
-export interface BlobStoreDeps extends Timing, Omit<WritesDeps, 'names' | 'incomplete'> {
+export interface BlobStoreDeps
+  extends Omit<ReaderDeps, 'devices' | 'damaged'>,
+    Omit<WritesDeps, 'names' | 'incomplete'> {
   readonly devices: BlobDevices;
-  readonly disk?: DiskMeter;
-  /** For DirectReader; null sends all reads through BlobReader. */
-  readonly reads: FragmentReads | null;
-  /** For synchronous reads. */
-  readonly coding: CodingKernel;
-  readonly fileSystem: FileSystem;
-  /** Runs a task in a later tick. */
-  readonly defer: (task: () => void) => void;
   readonly redundancyOf: (key: Uint8Array) => DurableCode;
   /**
    * The highest blob that the state or the log names; 0 for none. Called before the first write.
@@ -62,17 +49,9 @@ export class BlobStore {
   listener: BlobStoreListener | null = null;
   readonly #deps: BlobStoreDeps;
   readonly #writes: BlobWrites;
-  readonly #slab: SharedSlab;
-  /** For decompression. BlobReader would not notice that another user has freed `#slab`. */
-  readonly #frameSlab: SharedSlab;
-  readonly #direct: DirectReader | null;
   readonly #reader: BlobReader;
-  readonly #syncReader: SyncReader;
   /** Blobs below it are of earlier generations. */
   #firstBlob = Number.POSITIVE_INFINITY;
-  /** Running reads. */
-  #reads = 0;
-  readonly #readsEnded = new Waiters();
   #isClosed = false;
 
   constructor(deps: BlobStoreDeps) {
@@ -88,13 +67,7 @@ export class BlobStore {
       },
       incomplete: (missing) => this.listener?.incomplete(missing),
     });
-    this.#slab = new SharedSlab(deps.random, limits.blobReadMemoryBytes);
-    this.#frameSlab = new SharedSlab(deps.random, limits.blobSlotBytesMax);
-    const slab = this.#slab;
-    const { reads } = deps;
-    this.#direct = reads === null ? null : new DirectReader({ ...deps, reads });
-    this.#reader = new BlobReader({ ...deps, damaged, slab });
-    this.#syncReader = new SyncReader({ ...deps, damaged, slab });
+    this.#reader = new BlobReader({ ...deps, damaged });
     this.pins = new BlobPins(({ blob, stripes, width }) => {
       deps.devices.forgetBlob(blob, stripes, width);
     });
@@ -102,7 +75,7 @@ export class BlobStore {
 
   /** Values that are being written or read. */
   get active(): number {
-    return this.#writes.active + this.#reads;
+    return this.#writes.active + this.#reader.active;
   }
 
   /** See BlobWrites. */
@@ -144,16 +117,14 @@ export class BlobStore {
   async read(manifest: Uint8Array, range: ByteRange = {}): Promise<Buffer> {
     this.#checkOpen();
     const decoded = decodeManifest(this.#deps.kernel, manifest);
-    const { start, end } = clamped(decoded, range);
-    checkReadable(end - start);
-    return this.#readPinned(decoded, stripeRanges(decoded, start, end));
+    return this.#readPinned(decoded, partsOfRange(decoded, range));
   }
 
   /** Like `read`, but blocks the event loop. */
   readSync(manifest: Uint8Array): Buffer {
     this.#checkOpen();
     const decoded = decodeManifest(this.#deps.kernel, manifest);
-    return this.#syncReader.read(decoded, 0, decoded.length);
+    return this.#reader.readSync(decoded);
   }
 
   /**
@@ -214,34 +185,18 @@ export class BlobStore {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#direct?.close();
-    this.#reader.rejectWaiting(closedError());
-    await this.#writes.close();
-    if (this.#reads > 0) await this.#readsEnded.wait();
-    this.#syncReader.close();
-    this.#slab.close();
-    this.#frameSlab.close();
+    await Promise.all([this.#reader.close(), this.#writes.close()]);
   }
 
   async #readPinned(manifest: Manifest, ranges: readonly StripeRange[]): Promise<Buffer> {
     this.#checkOpen();
     const { blob } = manifest;
     this.pins.pin(blob);
-    this.#reads += 1;
     try {
-      if (manifest.frames === undefined) return await this.#readStored(manifest, ranges);
-      const read = (stored: StripeRange) => this.#readStored(manifest, [stored]);
-      return await readFrames({ ...this.#deps, slab: this.#frameSlab }, manifest, ranges, read);
+      return await this.#reader.read(manifest, ranges);
     } finally {
-      this.#reads -= 1;
       this.pins.unpin(blob);
-      if (this.#reads === 0) this.#readsEnded.wake();
     }
-  }
-
-  async #readStored(manifest: Manifest, ranges: readonly StripeRange[]): Promise<Buffer> {
-    const direct = (await this.#direct?.read(manifest, ranges)) ?? null;
-    return direct ?? readStripes(manifest, ranges, this.#reader);
   }
 
   #checkOpen(): void {

@@ -88,11 +88,13 @@ export function decompressFrames(
     const part = target.subarray(frame * frameBytes, (frame + 1) * frameBytes);
     at += length;
     if (length === part.length) part.set(block);
-    else if (!decompressInto(kernel, block, part)) {
-      const message = 'A large value has sound checksums but does not decompress. Write it again.';
-      throw new ThemisError('THEMIS_BLOB_LOST', message);
-    }
+    else if (!decompressInto(kernel, block, part)) throw undecodable();
   }
+}
+
+export function undecodable(): ThemisError {
+  const message = 'A large value has sound checksums but does not decompress. Write it again.';
+  return new ThemisError('THEMIS_BLOB_LOST', message);
 }
 
 /** Bytes of the value in a slot: a view, or a copy if they span fragments. */

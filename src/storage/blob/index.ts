@@ -2,7 +2,7 @@
  * blob: large values on devices.
  *
  *   writing   blob-store -> blob-writes -> blob-writer -> stripe-encoder, stripe-write
- *   reading   blob-store -> direct-reader, blob-reader, sync-reader -> piece-plan, read-triage
+ *   reading   blob-store -> blob-reader -> piece-plan, thread-reads -> read-triage
  *   repair    shard-repair -> repair-queue, blob-repair -> stripe-plan, fragment-hosts
  *             device-repair -> shard-repair, device-fragment-hosts, scrub, hot-spare
  *   threads   blob-tasks -> encode-stripes, read-pieces, rebuild-stripes, scrub-stripe
@@ -23,6 +23,7 @@ export type { BlobNames } from './blob-generation.ts';
 export { type BlobExtent, BlobPins } from './blob-pins.ts';
 export type { BlobDevices, WriteDevices } from './blob-ports.ts';
 export { type ByteRange, partsOfRange, readInChunks } from './blob-read-stream.ts';
+export { BlobReader } from './blob-reader.ts';
 export { BlobStore } from './blob-store.ts';
 export {
   type BlobCompute,
@@ -91,6 +92,5 @@ export {
   stripeCount,
   stripeLength,
 } from './stripe-layout.ts';
-export { SyncReader } from './sync-reader.ts';
 export { TaskContext } from './task-context.ts';
 export { asThemisError } from './task-error.ts';

@@ -33,6 +33,7 @@ export class TaskContext {
   readonly #coders = new Map<string, Coder>();
   /** Oldest first. */
   readonly #slabs = new Map<number, Slab>();
+  #scratch: Slab | null = null;
   #reader: { readonly clusterId: string; readonly reader: FragmentReader } | null = null;
 
   constructor({ fileSystem, kernel, coding }: TaskDeps) {
@@ -49,6 +50,15 @@ export class TaskContext {
     const slab = Slab.over(posted);
     this.#slabs.set(posted.id, slab);
     return slab;
+  }
+
+  /** Memory of this thread, with at least `bytes`; valid until the next call. */
+  scratch(bytes: number): Slab {
+    if (this.#scratch === null || this.#scratch.byteLength < bytes) {
+      this.#scratch?.close();
+      this.#scratch = Slab.allocate(2 ** Math.ceil(Math.log2(bytes)));
+    }
+    return this.#scratch;
   }
 
   /** The code must have parity. */
@@ -75,6 +85,8 @@ export class TaskContext {
   close(): void {
     for (const slab of this.#slabs.values()) slab.close();
     this.#slabs.clear();
+    this.#scratch?.close();
+    this.#scratch = null;
     this.#reader?.reader.close();
     for (const coder of this.#coders.values()) coder.close();
     this.#coders.clear();

@@ -1,19 +1,26 @@
-/** Reading tasks: what waits shares one, late ones are hedged around the device that is stuck. */
+/** The reader serves the bytes of a value or an error, with the addon and without. */
+import fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.ts';
 import { limits } from '../../../src/runtime/config/index.ts';
+import { nodeFileSystem } from '../../../src/runtime/io/index.ts';
 import {
-  type BlobCompute,
-  type BlobTasks,
-  inlineCompute,
-} from '../../../src/storage/blob/blob-tasks.ts';
-import type { ReadArgument } from '../../../src/storage/blob/read-pieces.ts';
-import type { TaskContext } from '../../../src/storage/blob/task-context.ts';
-import { codeOfFailure } from '../../fixtures/failures.ts';
+  type FragmentReads,
+  loadCodingKernel,
+  loadFragmentReads,
+  loadKernel,
+} from '../../../src/runtime/kernel/index.ts';
+import { addonTasksMax } from '../../../src/storage/blob/blob-reader.ts';
+import { BlobReader, inlineCompute, TaskContext } from '../../../src/storage/blob/index.ts';
+import { stripeCount, stripeRanges } from '../../../src/storage/blob/stripe-layout.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { testIf } from '../../runner/skip.ts';
 import {
+  clusterId,
   fixture,
-  key,
   manifestOf,
   put,
   randomValue,
@@ -22,275 +29,180 @@ import {
   watched,
 } from './blob-fixture.ts';
 
-/** Reading tasks that run when the test says so. */
-class HeldReads {
-  readonly tasks: { argument: ReadArgument; run: () => void; fail: () => void }[] = [];
+const { kernel } = loadKernel({ force: undefined });
+const coding = loadCodingKernel().kernel;
+const addonReads = () => loadFragmentReads(kernel.name, coding.name, clusterId);
+const testReads = testIf(addonReads() !== null, 'the addon and vectored reads');
 
-  readonly compute = (setting: TaskContext): BlobCompute => {
-    const inline = inlineCompute(setting);
-    const tasks = this.tasks;
-    return {
-      threads: 1,
-      run<T extends keyof BlobTasks>(task: T, argument: BlobTasks[T]['argument']) {
-        if (task !== 'read-pieces') return inline.run(task, argument);
-        return new Promise<BlobTasks[T]['result']>((resolve, reject) => {
-          tasks.push({
-            argument: argument as ReadArgument,
-            run: () => resolve(inline.run(task, argument)),
-            fail: () => reject(new ThemisError('THEMIS_TASK_FAILED', 'the thread died')),
-          });
-        });
-      },
-    };
-  };
+/** Text with a prime period, and noise in the middle: some frames compress, and others do not. */
+const mixed = Buffer.alloc(4.5 * MiB, randomValue(1_009)).fill(
+  randomValue(400 * KiB),
+  600 * KiB,
+  1_000 * KiB,
+);
 
-  task(index: number): HeldReads['tasks'][number] {
-    const task = this.tasks[index];
-    assert.ok(task !== undefined, `task ${index}`);
-    return task as HeldReads['tasks'][number];
+const fraction = fc.noBias(fc.nat(99_999)).map((part) => part / 100_000);
+const borders = [64 * KiB, 256 * KiB, MiB, 4 * MiB];
+const position = fc.oneof(
+  fc.noBias(fc.nat(1.5 * MiB)),
+  fc.nat(mixed.length),
+  fc.tuple(fc.constantFrom(...borders), fc.nat(2)).map(([border, by]) => border + by - 1),
+);
+const cases = fc.record({
+  code: fc.constantFrom({ data: 4, parity: 2 }, { data: 3, parity: 2 }, { data: 1, parity: 2 }),
+  length: position.map((length) => length + 1),
+  compresses: fc.boolean(),
+  lostDevices: fc.uniqueArray(fc.nat(2), { maxLength: 2 }),
+  flips: fc.array(fc.record({ number: fc.nat(5), at: fraction }), { maxLength: 3 }),
+  ranges: fc.array(fc.tuple(position, fc.oneof(fc.nat(5_000), position)), { maxLength: 4 }),
+});
+type Case = typeof cases extends fc.Arbitrary<infer T> ? T : never;
+
+/** Stores a value, applies the faults, and copies the devices into files of `folder`. */
+async function damagedValue(
+  { code, length, compresses, lostDevices, flips }: Case,
+  folder: string,
+) {
+  const width = code.data + code.parity;
+  const { store, devices } = fixture({
+    code,
+    devices: width,
+    compute: ({ fileSystem }) => inlineCompute(new TaskContext({ fileSystem, kernel, coding })),
+    parts: { kernel, compresses: () => compresses },
+  });
+  const manifest = manifestOf(await put(store, mixed.subarray(0, length)));
+  await store.close();
+  const flipped = new Set(flips.map(({ number }) => number % width));
+  for (let stripe = 0; stripe < stripeCount(manifest); stripe++) {
+    for (const { number, at } of flips) {
+      const { bytes } = must(devices.locate(manifest.blob, stripe, number % width), 'it is stored');
+      devices.damage(manifest.blob, stripe, number % width, Math.floor(at * bytes));
+    }
   }
+  for (let number = 0; number < width; number++) {
+    const { path, handle, end } = devices.twin(number);
+    const bytes = new Uint8Array(end);
+    handle.read(bytes, 0, end, 0);
+    fs.writeFileSync(folder + path, bytes);
+  }
+  devices.fail(...lostDevices);
+  return { manifest, devices, flipped, faults: flipped.size + lostDevices.length };
 }
 
-test('what waits while a task runs goes into the next one, up to a bound', async () => {
-  const held = new HeldReads();
-  const { store } = fixture({ compute: held.compute });
-  const value = randomValue(small);
-  const manifest = await put(store, value);
-  const first = store.read(manifest);
-  await settled();
-  const rest = Array.from({ length: 30 }, () => store.read(manifest));
-  await settled();
-  assert.is(held.tasks.length, 1);
-  held.task(0).run();
-  await first;
-  await settled();
-  const batch = held.task(1).argument.pieces.length;
-  assert.is(batch, Math.floor(limits.blobReadBatchBytes / small));
-  for (let i = 1; i < held.tasks.length; i++) {
-    held.task(i).run();
-    await settled();
-  }
-  for (const read of rest) assert.ok((await read).equals(value));
-});
-
-test('a late read is helped by a second one around the device that is stuck', async () => {
-  const held = new HeldReads();
-  const { store, devices, clock, damages } = fixture({ compute: held.compute });
-  const value = randomValue(small);
-  const manifest = await put(store, value);
-  const { blob } = manifestOf(manifest);
-  const read = watched(store.read(manifest));
-  await settled();
-  const { argument } = held.task(0);
-  const stuck = argument.pieces[0]?.paths[2] ?? -1;
-  Atomics.store(argument.progress, 0, stuck + 1);
-  clock.advance(limits.blobHedgeMsMin);
-  await settled();
-  assert.is(held.tasks.length, 2);
-  assert.is(held.task(1).argument.pieces[0]?.paths[2], -1, 'it reads around it');
-  held.task(1).run();
-  await settled();
-  assert.ok(read.value?.equals(value));
-
-  // While the first hangs on, other reads go around the device as well.
-  const other = watched(store.read(manifest));
-  await settled();
-  assert.is(held.task(2).argument.pieces[0]?.paths[2], -1);
-  held.task(2).run();
-  await settled();
-  assert.ok(other.value?.equals(value));
-  held.task(0).run();
-  await settled();
-  const later = store.read(manifest);
-  await settled();
-  assert.not(held.task(3).argument.pieces[0]?.paths[2] === -1, 'it answered');
-  held.task(3).run();
-  assert.ok((await later).equals(value));
-  assert.is(damages.length, 0, 'slow is not damaged');
-  assert.ok(devices.locate(blob, 0, 2) !== null);
-});
-
-test('a read that waits for a thread, or computes, is not hedged', async () => {
-  const held = new HeldReads();
-  const { store, clock } = fixture({ compute: held.compute });
-  const manifest = await put(store, randomValue(small));
-  const read = store.read(manifest);
-  await settled();
-  clock.advance(1000 * limits.blobHedgeMsMin);
-  await settled();
-  assert.is(held.tasks.length, 1);
-  held.task(0).run();
-  assert.is((await read).length, small);
-});
-
-test('a hedge that fails leaves the first to answer; a lone task that fails is told', async () => {
-  const held = new HeldReads();
-  const { store, clock } = fixture({ compute: held.compute });
-  const manifest = await put(store, randomValue(small));
-  const read = watched(store.read(manifest));
-  await settled();
-  Atomics.store(held.task(0).argument.progress, 0, 1);
-  clock.advance(limits.blobHedgeMsMin);
-  await settled();
-  held.task(1).fail();
-  await settled();
-  assert.is(read.error, null);
-  held.task(0).run();
-  await settled();
-  assert.is(read.value?.length, small);
-  const failing = codeOfFailure(store.read(manifest));
-  await settled();
-  held.task(2).fail();
-  assert.is(await failing, 'THEMIS_TASK_FAILED');
-});
-
-test('a task that failed is not hedged any more', async () => {
-  const held = new HeldReads();
-  const { store, clock } = fixture({ compute: held.compute });
-  const manifest = await put(store, randomValue(small));
-  const failing = codeOfFailure(store.read(manifest));
-  await settled();
-  const { progress } = held.task(0).argument;
-  Atomics.store(progress, 0, 1);
-  held.task(0).fail();
-  assert.is(await failing, 'THEMIS_TASK_FAILED');
-  clock.advance(limits.blobHedgeMsMin);
-  await settled();
-  assert.is(held.tasks.length, 1, 'nobody waits for a second one');
-
-  // The next task has the word of the first; it is hedged by its own time alone.
-  const next = watched(store.read(manifest));
-  await settled();
-  assert.is(held.task(1).argument.progress, progress);
-  Atomics.store(progress, 0, 1);
-  clock.advance(limits.blobHedgeMsMin - 1);
-  await settled();
-  assert.is(held.tasks.length, 2);
-  clock.advance(1);
-  await settled();
-  assert.is(held.tasks.length, 3);
-  held.task(1).run();
-  held.task(2).run();
-  await settled();
-  assert.is(next.value?.length, small);
-});
-
-test('with too few others a read waits for the slow device, and takes no thread', async () => {
-  const held = new HeldReads();
-  const { store, devices, clock } = fixture({ compute: held.compute });
-  const manifest = await put(store, randomValue(small));
-  const { blob } = manifestOf(manifest);
-  devices.lose(blob, 0, 4);
-  devices.lose(blob, 0, 5);
-  const read = watched(store.read(manifest));
-  await settled();
-  Atomics.store(held.task(0).argument.progress, 0, 1);
-  clock.advance(limits.blobHedgeMsMin);
-  await settled();
-  const second = watched(store.read(manifest));
-  const other = store.read(await put(store, randomValue(small)));
-  await settled();
-  assert.is(held.task(1).argument.pieces.length, 1, 'only the other value is read');
-  held.task(1).run();
-  await other;
-  held.task(0).run();
-  await settled();
-  assert.is(read.value?.length, small);
-  held.task(2).run();
-  await settled();
-  assert.is(second.value?.length, small);
-});
-
-test('the blame follows a late task, and tasks that hang hold no memory of others', async () => {
-  const held = new HeldReads();
-  const { store, clock } = fixture({
-    compute: (setting) => ({ ...held.compute(setting), threads: 8 }),
-  });
-  const value = randomValue(6 * limits.blobStripeBytes);
-  const read = watched(store.read(await put(store, value)));
-  await settled();
-  const hanging = held.tasks.slice();
-  const hung = hanging[0]?.argument.paths[2] ?? '';
-  const stayAt = async (isThere: (path: string) => boolean): Promise<void> => {
-    for (const { argument } of hanging) {
-      Atomics.store(argument.progress, 0, argument.paths.findIndex(isThere) + 1);
+async function assertNothingCorrupt(reads: () => FragmentReads | null): Promise<void> {
+  const folder = temporaryFolder();
+  const fileSystem = nodeFileSystem();
+  const property = fc.property(cases, async (given) => {
+    const { manifest, devices, flipped, faults } = await damagedValue(given, folder);
+    const context = new TaskContext({ fileSystem, kernel, coding });
+    const clock = new ManualClock();
+    const compute = inlineCompute(context);
+    let threadTasks = 0;
+    const reader = new BlobReader({
+      ...{ fileSystem, kernel, coding, clusterId, clock, defer: setImmediate },
+      timers: memoryTimers(clock),
+      compute: {
+        threads: 1,
+        run: (...task) => {
+          threadTasks += 1;
+          return compute.run(...task);
+        },
+      },
+      reads: reads(),
+      devices: {
+        locate: (...name) => devices.locate(...name),
+        readPlace: (place) => ({ ...place, path: folder + devices.readPlace(place).path }),
+        reportReadFailure: () => assert.unreachable('every file can be read'),
+      },
+      damaged: ({ number }) => assert.ok(flipped.has(number), 'only damage is reported'),
+    });
+    const check = async (start: number, end: number, read: () => Buffer | Promise<Buffer>) => {
+      const found = await Promise.try(read).catch(codeOf);
+      if (found === 'THEMIS_BLOB_LOST' && faults > given.code.parity) return;
+      const isRight = found instanceof Buffer && found.equals(mixed.subarray(start, end));
+      assert.ok(isRight, `bytes ${start} to ${end}`);
+    };
+    for (const [from, count] of [[0, given.length], ...given.ranges] as const) {
+      const start = from % given.length;
+      const end = Math.min(start + count, given.length);
+      await check(start, end, () => reader.read(manifest, stripeRanges(manifest, start, end)));
     }
-    clock.advance(limits.blobHedgeMsMin);
-    await settled();
-  };
-  await stayAt((path) => path === hanging[0]?.argument.paths[0]);
-  // The hedges avoid the wrong device, and meet the hung one.
-  hanging.push(...held.tasks.slice(hanging.length));
-  assert.ok(hanging.at(-1)?.argument.paths.includes(hung));
-  await stayAt((path) => path === hung);
-  for (let at = hanging.length; at < held.tasks.length; at++) {
-    assert.not.ok(held.task(at).argument.paths.includes(hung));
-    held.task(at).run();
-    await settled();
-  }
-  assert.ok(read.value?.equals(value));
+    await check(0, given.length, () => reader.readSync(manifest));
+    if (reads() !== null && flipped.size === 0) assert.is(threadTasks, 0, 'the addon reads it all');
+    await reader.close();
+    context.close();
+  });
+  await fc.assert(property, { numRuns: 60 });
+}
+
+test('without the addon, no flipped bit or lost device changes a byte of any range', async () => {
+  await assertNothingCorrupt(() => null);
 });
 
-test('a device that is slow is read after all when too little is left without it', async () => {
-  const held = new HeldReads();
-  const { store, devices, clock } = fixture({ compute: held.compute });
+testReads('with the addon, no flipped bit or lost device changes a byte of any range', async () => {
+  await assertNothingCorrupt(addonReads);
+});
+
+/** The addon's tasks, which end when the test says so, and write ones. */
+function heldAddon(isCached = false) {
+  const tasks: (() => void)[] = [];
+  const turns: (() => void)[] = [];
+  const reads: FragmentReads = {
+    readCached: () => isCached,
+    read: (_, targets) => {
+      const { promise, resolve } = Promise.withResolvers<boolean[]>();
+      tasks.push(() => resolve(targets.map((target) => target.fill(1).length > 0)));
+      return promise;
+    },
+    close: () => undefined,
+  };
+  return { tasks, turns, ...fixture({ parts: { reads, defer: (task) => turns.push(task) } }) };
+}
+
+test('while a task of the addon is late, threads read into other memory', async () => {
+  const { store, clock, tasks } = heldAddon();
   const value = randomValue(small);
   const manifest = await put(store, value);
-  const { blob } = manifestOf(manifest);
-  for (const number of [4, 5]) {
-    const place = devices.locate(blob, 0, number);
-    devices.fileSystem.unlink(devices.twin(place?.device ?? 0).path);
-  }
-  const read = watched(store.read(manifest));
+  const reads = Array.from({ length: 40 }, () => store.read(manifest));
   await settled();
-  Atomics.store(held.task(0).argument.progress, 0, 1);
-  clock.advance(limits.blobHedgeMsMin);
+  assert.is(tasks.length, addonTasksMax, 'however many wait');
+  clock.advance(limits.blobAddonMs);
   await settled();
-  const paths = (task: number) => [...(held.task(task).argument.pieces[0]?.paths ?? [])];
-  assert.is(paths(1).filter((path) => path < 0).length, 1, 'it goes around the slow one');
-  held.task(1).run();
+  clock.advance(1);
+  const found = [...(await Promise.all(reads)), await store.read(manifest)];
+  assert.is(tasks.length, addonTasksMax);
+  for (const end of tasks.splice(0)) end();
+  assert.ok(found.every((bytes) => bytes.equals(value)));
   await settled();
-  assert.is(read.error, null, 'slow is not lost');
-  assert.is(held.tasks.length, 2, 'no second thread waits for the device');
-  held.task(0).run();
+  watched(store.read(manifest));
   await settled();
-  assert.ok(read.value?.equals(value));
+  assert.is(tasks.length, 1, 'the addon reads again');
 });
 
-test('reads that wait are bounded; closing fails them and waits for those that run', async () => {
-  const held = new HeldReads();
-  const { store } = fixture({ compute: held.compute });
-  const manifest = await put(store, randomValue(64));
-  const first = watched(store.read(manifest));
+test('a result that arrived while the event loop was busy counts', async () => {
+  const { store, clock, tasks } = heldAddon();
+  const read = store.read(await put(store, randomValue(small)));
   await settled();
-  const reads = Array.from({ length: limits.blobReadsWaitingMax }, () =>
-    codeOfFailure(store.read(manifest)),
-  );
-  assert.is(await codeOfFailure(store.read(manifest)), 'THEMIS_OVERLOADED');
-  const close = watched(store.close().then(() => 'closed'));
-  assert.is(await reads[0], 'THEMIS_CLOSED');
-  assert.is(await reads.at(-1), 'THEMIS_CLOSED');
+  clock.advance(limits.blobAddonMs);
   await settled();
-  assert.is(close.value, null);
-  held.task(0).run();
-  await settled();
-  assert.is(first.value?.length, 64);
-  assert.is(close.value, 'closed');
+  tasks[0]?.();
+  assert.ok((await read).every((byte) => byte === 1));
 });
 
-test('a device that cannot read is reported, and so is the fragment', async () => {
-  const { store, devices, damages } = fixture();
-  const value = randomValue(small);
-  const draft = await store.write(key, value);
-  store.settle(draft, 'committed');
-  const place = devices.locate(draft.blob, 0, 1);
-  devices.fileSystem.unlink(devices.twin(place?.device ?? 0).path);
-  assert.ok((await store.read(draft.manifest)).equals(value));
-  assert.equal(devices.readFailures, [{ device: place?.device, code: 'ENOENT' }]);
-  assert.equal(
-    damages.map(({ number }) => number),
-    [1],
-  );
+test('the event loop reads only short pieces, and a bounded amount in each turn', async () => {
+  const { store, tasks, turns } = heldAddon(true);
+  const manifest = await put(store, randomValue(2 * MiB));
+  watched(store.read(manifest, { end: limits.loopReadBytes + 1 }));
+  await settled();
+  assert.is(tasks.length, 1);
+  const reads = Array.from({ length: 16 }, () => watched(store.read(manifest, { end: MiB })));
+  await settled();
+  assert.is(tasks.length, 2, 'some reads of a burst go to threads');
+  const ended = () => reads.filter(({ value }) => value !== null).length;
+  assert.is(ended(), 0, 'the others wait for a turn');
+  for (const turn of turns.splice(0)) turn();
+  await settled();
+  assert.ok(ended() > 0 && ended() < reads.length);
 });
 
 test.run();

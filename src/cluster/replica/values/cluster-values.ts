@@ -23,6 +23,7 @@ import {
   type BlobDevices,
   type BlobNames,
   BlobPins,
+  BlobReader,
   BlobWrites,
   type ByteRange,
   type Code,
@@ -37,7 +38,6 @@ import {
   SharedSlab,
   type SizedValue,
   type StripeRange,
-  SyncReader,
   slotBytes,
   strideOf,
   stripeCount,
@@ -250,19 +250,20 @@ export class ClusterValues implements ValueService, ServedValues {
   readSync(bytes: Uint8Array): Buffer {
     const { backend, clusterId, nodes } = this.#deps;
     const manifest = decodeManifest(backend.kernel.kernel, bytes);
-    const reader = new SyncReader({
+    const reader = new BlobReader({
+      ...backend,
       devices: allDevices(nodes()),
-      fileSystem: backend.fileSystem,
       kernel: backend.kernel.kernel,
       coding: backend.coding().kernel,
+      compute: backend.blobCompute,
+      reads: null,
       clusterId,
-      slab: this.#slab,
       damaged: () => undefined,
     });
     try {
-      return reader.read(manifest, 0, manifest.length);
+      return reader.readSync(manifest);
     } finally {
-      reader.close();
+      void reader.close();
     }
   }
 
@@ -414,7 +415,7 @@ export class ClusterValues implements ValueService, ServedValues {
     const read = (stored: StripeRange) => this.#readStripe(manifest, stored, holders);
     if (manifest.frames === undefined) return read(part);
     const { kernel } = this.#deps.backend.kernel;
-    return readFrames({ ...this.#gathering, kernel }, manifest, [part], read);
+    return readFrames({ ...this.#gathering, kernel }, manifest, part, read);
   }
 
   async #readStripe(

@@ -333,8 +333,8 @@ function blobDepsOf(
   };
   return {
     coding,
-    fragmentReads: () =>
-      loadFragmentReads(loadKernel({ force: kernel }).kernel.name, coding().kernel.name),
+    fragmentReads: (clusterId) =>
+      loadFragmentReads(loadKernel({ force: kernel }).kernel.name, coding().kernel.name, clusterId),
     deviceThreads,
     volumeBytes: limits.volumeBytes,
     blobCompute: {

@@ -56,7 +56,7 @@ export interface Backend extends Runtime {
   coding(): LoadedCodingKernel;
   blobClasses(): Promise<BlobClasses>;
   /** Direct reads of fragments; null where the addon does not offer them. */
-  fragmentReads(): FragmentReads | null;
+  fragmentReads(clusterId: Uint8Array): FragmentReads | null;
   /** Threads that write to devices; started when they are needed. */
   readonly deviceThreads: DeviceThreads;
   /** Large values that nobody uses are surveyed so long after an open. Default: at once. */

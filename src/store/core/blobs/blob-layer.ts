@@ -388,7 +388,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       kernel: backend.kernel.kernel,
       compute: backend.blobCompute,
       coding: backend.coding().kernel,
-      reads: backend.fragmentReads(),
+      reads: backend.fragmentReads(state.setting.identity.clusterId),
       random: random.stream('blobs'),
       clusterId: state.setting.identity.clusterId,
       memoryBytes: options.blobMemoryBytes,
