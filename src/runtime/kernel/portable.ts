@@ -1,62 +1,38 @@
 /**
- * The portable kernel: CRC32C in TypeScript, slicing by 16. Sixteen bytes are sixteen table lookups
- * that do not wait for each other.
- *
- * Words are read through a DataView: it takes any alignment, and either byte order of the machine.
- * Making the view costs as much as some 150 bytes of work, so short ranges are read byte by byte.
+ * The portable kernel: CRC32C by Node.js, and for short ranges in TypeScript, slicing by 8. Eight
+ * bytes are eight table lookups that do not wait for each other.
  */
 
+import * as zlib from 'node:zlib';
 import { isBytes, ThemisError } from '../base/index.ts';
 import type { Kernel } from './kernel.ts';
 
-/** Below this many bytes a DataView is not worth making. */
-const viewBytesMin = 384;
+/** Deno 2.9 lacks the function, and so do the types of Node.js. */
+const { crc32c: zlibCrc32c } = zlib as { crc32c?: (bytes: Uint8Array, seed: number) => number };
+
+/** For fewer bytes, the view and the call of zlib cost more than the tables. */
+const zlibBytesMin = 192;
 
 /** tables[k][b] is the CRC of byte b followed by k zero bytes. */
-function makeTables(): Int32Array[] {
+function makeTables(): Eight {
   const first = Int32Array.from({ length: 256 }, (_, byte) => {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0);
     return crc;
   });
   const tables = [first];
-  for (let last = first; tables.length < 16; tables.push(last)) {
+  for (let last = first; tables.length < 8; tables.push(last)) {
     last = last.map((crc) => (crc >>> 8) ^ (first[crc & 0xff] as number));
   }
-  return tables;
-}
-
-interface Slicing {
-  /** Whole blocks of 16 bytes, length % 16 === 0, from and to a raw register. */
-  blocks(view: DataView, length: number, register: number): number;
-  /** Bytes [from, end), from and to a raw register. */
-  short(bytes: Uint8Array, from: number, end: number, register: number): number;
+  return tables as Eight;
 }
 
 /**
- * The loops, closed over their tables: V8 compiles what a closure holds into the code as constants,
- * which makes them a quarter faster than tables of the module.
+ * The loop over bytes [from, end), from and to a raw register. V8 compiles the tables that a closure
+ * holds into the code as constants, which makes it a quarter faster than tables of the module.
  */
-function makeSlicing(tables: readonly Int32Array[]): Slicing {
-  const [t0, t1, t2, t3, t4, t5, t6, t7] = tables as Eight;
-  const [t8, t9, t10, t11, t12, t13, t14, t15] = tables.slice(8) as Eight;
-
-  function blocks(view: DataView, length: number, register: number): number {
-    let crc = register;
-    for (let at = 0; at < length; at += 16) {
-      let x = view.getInt32(at + 4, true);
-      let sum = at4(t11, x, 0) ^ at4(t10, x, 8) ^ at4(t9, x, 16) ^ at4(t8, x, 24);
-      x = view.getInt32(at + 8, true);
-      sum ^= at4(t7, x, 0) ^ at4(t6, x, 8) ^ at4(t5, x, 16) ^ at4(t4, x, 24);
-      x = view.getInt32(at + 12, true);
-      sum ^= at4(t3, x, 0) ^ at4(t2, x, 8) ^ at4(t1, x, 16) ^ at4(t0, x, 24);
-      x = view.getInt32(at, true) ^ crc;
-      crc = sum ^ at4(t15, x, 0) ^ at4(t14, x, 8) ^ (at4(t13, x, 16) ^ at4(t12, x, 24));
-    }
-    return crc;
-  }
-
-  function short(bytes: Uint8Array, from: number, end: number, register: number): number {
+function makeSlicing([t0, t1, t2, t3, t4, t5, t6, t7]: Eight) {
+  return (bytes: Uint8Array, from: number, end: number, register: number): number => {
     let crc = register;
     let at = from;
     for (; end - at >= 8; at += 8) {
@@ -76,9 +52,7 @@ function makeSlicing(tables: readonly Int32Array[]): Slicing {
       crc = (crc >>> 8) ^ (t0[(crc ^ (bytes[at] as number)) & 0xff] as number);
     }
     return crc;
-  }
-
-  return { blocks, short };
+  };
 }
 
 type Eight = [
@@ -97,18 +71,13 @@ function at4(table: Int32Array, word: number, shift: number): number {
   return table[(word >>> shift) & 0xff] as number;
 }
 
-const { blocks, short } = makeSlicing(makeTables());
+const sliced = makeSlicing(makeTables());
 
 /** CRC32C of a range that the caller has checked. */
 function compute(bytes: Uint8Array, offset: number, length: number, seed: number): number {
-  let crc = ~seed;
-  let at = offset;
-  if (length >= viewBytesMin) {
-    const whole = length - (length & 15);
-    crc = blocks(new DataView(bytes.buffer, bytes.byteOffset + at, whole), whole, crc);
-    at += whole;
-  }
-  return ~short(bytes, at, offset + length, crc) >>> 0;
+  const end = offset + length;
+  if (length >= zlibBytesMin && zlibCrc32c) return zlibCrc32c(bytes.subarray(offset, end), seed);
+  return ~sliced(bytes, offset, end, ~seed) >>> 0;
 }
 
 /** The portable crc32c, for other kernels' short ranges too. See Kernel.crc32c. */
