@@ -14,6 +14,42 @@ interface AnsweredReplica extends ReplicaReport {
   readonly report: NodeReport;
 }
 
+type ReplicaProblem = NonNullable<ReplicaHealth['problem']>;
+
+/** The facts of a group against which each of its replicas is judged. */
+interface GroupFacts {
+  readonly voters: readonly number[];
+  readonly leading: AnsweredReplica | undefined;
+  readonly committed: number;
+}
+
+type ProblemRule = readonly [ReplicaProblem, (own: AnsweredReplica, group: GroupFacts) => boolean];
+
+/** A replica that its node reports has the problem of the first row that applies. */
+const problemRules: readonly ProblemRule[] = [
+  ['copying', lacksVote],
+  ['expired', ({ report }) => report.isExpired === true],
+  ['cut off', isCutOff],
+  ['behind', lags],
+  ['not storing', ({ report }) => report.notStoring !== undefined],
+  ['behind', ({ dropsEntries, isRestoring }) => dropsEntries === true || isRestoring === true],
+];
+
+type MajorityRule = 'yes' | 'no' | 'while the leader changes';
+
+/**
+ * Whether a replica with a problem still belongs to the majority that serves reads, and writes.
+ * The replicas that have left a leader are cut off from it, until it learns of the next leader.
+ */
+const majorityRules: Record<ReplicaProblem, Record<'reads' | 'writes', MajorityRule>> = {
+  behind: { reads: 'yes', writes: 'yes' },
+  'not storing': { reads: 'yes', writes: 'no' },
+  'cut off': { reads: 'while the leader changes', writes: 'while the leader changes' },
+  copying: { reads: 'no', writes: 'no' },
+  expired: { reads: 'no', writes: 'no' },
+  silent: { reads: 'no', writes: 'no' },
+};
+
 export function judgeGroups(cluster: ClusterReport): GroupHealth[] {
   const replicasIn = (list: 'groups' | 'outgoing') =>
     cluster.nodes.flatMap(({ node, report }) => {
@@ -65,7 +101,7 @@ function judgeGroup(
       const problem =
         own === undefined
           ? absenceOf(report, isVoter)
-          : problemOf(own, { isVoter, leading, committed });
+          : problemOf(own, { voters, leading, committed });
       const { role = 'stopped', applied = 0 } = own ?? {};
       const lag = Math.max(0, committed - applied);
       return { node, role, applied, lag, isVoter, counts: problem === null, problem };
@@ -73,31 +109,38 @@ function judgeGroup(
   const majority = majorityOf({ replicas });
   const running = replicas.filter(({ role }) => role !== 'stopped');
   const voting = present.filter(({ node }) => voters.includes(node));
-  // Those who have given a leader up are cut off from it, until it learns of the next one.
-  const passing = changesLeader(voting, majority) ? (['cut off'] as const) : null;
-  const having = (...problems: ReplicaHealth['problem'][]): number => {
-    return running.filter(({ problem }) => problem === null || problems.includes(problem)).length;
-  };
-  const servesWith = (...problems: ReplicaHealth['problem'][]): boolean => {
-    return (leader ?? passing) !== null && having(...problems, ...(passing ?? [])) >= majority;
-  };
+  const isChanging = changesLeader(voting, majority);
+  const mayLead = leader !== null || isChanging;
+  const reading = servingCount(running, 'reads', isChanging);
+  const writing = servingCount(running, 'writes', isChanging);
   // A replica that is behind catches up only if it stores.
   const storing = voting.filter((one) => one.report.notStoring === undefined && !one.dropsEntries);
   const isStalled = hasStalled(leading, voting);
   const isBlocked = isStalled || cluster.areWritesPaused === true;
-  const lags = running.map(({ applied }) => applied);
+  const positions = running.map(({ applied }) => applied);
   return {
     group,
     leader,
     nodes,
     slots: placed?.slots ?? 0,
     committed,
-    isReadable: servesWith('behind', 'not storing') && (!isStalled || leading?.isServing === true),
-    isWritable: servesWith('behind') && storing.length >= majority && !isBlocked,
-    mayFail: having() - majority,
-    behind: lags.length === 0 ? 0 : Math.max(...lags) - Math.min(...lags),
+    isReadable: mayLead && reading >= majority && (!isStalled || leading?.isServing === true),
+    isWritable: mayLead && writing >= majority && storing.length >= majority && !isBlocked,
+    mayFail: running.filter(({ counts }) => counts).length - majority,
+    behind: positions.length === 0 ? 0 : Math.max(...positions) - Math.min(...positions),
     replicas,
   };
+}
+
+function servingCount(
+  running: readonly ReplicaHealth[],
+  calls: 'reads' | 'writes',
+  isChanging: boolean,
+): number {
+  return running.filter(({ problem }) => {
+    const rule = problem === null ? 'yes' : majorityRules[problem][calls];
+    return rule === 'while the leader changes' ? isChanging : rule === 'yes';
+  }).length;
 }
 
 /** A follower may be stalled by itself, so followers decide only together, and without a leader. */
@@ -146,26 +189,27 @@ function presumedVoters({ nodes }: ClusterReport, answered: readonly AnsweredRep
   return [...voting, ...silent.map(({ node }) => node)].slice(0, size);
 }
 
-function problemOf(
-  own: AnsweredReplica,
-  group: { isVoter: boolean; leading: AnsweredReplica | undefined; committed: number },
-): ReplicaHealth['problem'] {
-  const { isVoter, leading, committed } = group;
+function problemOf(own: AnsweredReplica, group: GroupFacts): ReplicaHealth['problem'] {
+  return problemRules.find(([, applies]) => applies(own, group))?.[0] ?? null;
+}
+
+function lacksVote(own: AnsweredReplica, { voters, leading }: GroupFacts): boolean {
   // A replica learns of its promotion after its leader, which counts its vote from then on.
   const isPromoted = leading?.voters !== undefined && own.commit > 0;
-  if (!isVoter || (own.role === 'learner' && !isPromoted)) return 'copying';
-  if (own.report.isExpired === true) return 'expired';
-  if (leading !== undefined && leading !== own) {
-    const isUnheard = leading.report.hears?.includes(own.node) === false;
-    const isDeaf =
-      own.leader !== leading.node && own.report.hears?.includes(leading.node) === false;
-    if (isUnheard || isDeaf) return 'cut off';
-  }
+  return !voters.includes(own.node) || (own.role === 'learner' && !isPromoted);
+}
+
+function isCutOff(own: AnsweredReplica, { leading }: GroupFacts): boolean {
+  if (leading === undefined || leading === own) return false;
+  const isUnheard = leading.report.hears?.includes(own.node) === false;
+  const isDeaf = own.leader !== leading.node && own.report.hears?.includes(leading.node) === false;
+  return isUnheard || isDeaf;
+}
+
+function lags(own: AnsweredReplica, { leading, committed }: GroupFacts): boolean {
+  if (leading === own || own.isCaughtUp === true) return false;
   // Reports are not simultaneous, so under load a lag in entries says little.
   const isMeasured = own.isCaughtUp !== undefined;
   const ignored = isMeasured ? limits.lagEntriesIgnored : limits.lagEntriesOfUnmeasured;
-  const isNear = leading === own || committed - own.commit <= ignored;
-  if (own.isCaughtUp !== true && !isNear) return 'behind';
-  if (own.report.notStoring !== undefined) return 'not storing';
-  return own.dropsEntries || own.isRestoring ? 'behind' : null;
+  return committed - own.commit > ignored;
 }
