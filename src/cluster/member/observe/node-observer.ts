@@ -2,6 +2,8 @@
 
 import { askEvents, type GatheredEvents } from '../../../network/session/index.ts';
 import {
+  clusterLevel,
+  featureLevel,
   groupOf,
   type NodeMembership,
   replicasWantedIn,
@@ -315,7 +317,8 @@ export class NodeObserver {
     const store = () => this.#node.store();
     const { archiver, events } = this.#node.environment;
     const term = () => this.#node.engine?.metadataBallot ?? null;
-    archiver?.start({ events, store, term, askWriter: () => peers.archiveProgress() });
+    const isUpgraded = () => clusterLevel(this.#node.record.current) >= featureLevel;
+    archiver?.start({ events, store, term, isUpgraded, askWriter: () => peers.archiveProgress() });
   }
 
   directoryChanged(): void {

@@ -7,7 +7,8 @@
  * `id` is random. `keyCheck` is null without encryption, or else derived from the key file like
  * the archive's key. `sha256` covers the other fields.
  *
- * New objects have envelopes of version 2. An archive of format 1 also has some of version 1.
+ * The format never changes. It is the version of the envelopes, except that an archive of format 1
+ * gets those of version 2. The previous release refuses format 3.
  */
 
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
@@ -23,12 +24,11 @@ import {
   WatchedObjects,
 } from '../../../runtime/io/index.ts';
 import { descriptorName } from './descriptor-name.ts';
-import { fingerprintOf, ObjectEnvelope } from './envelope.ts';
+import { type EnvelopeVersion, fingerprintOf, ObjectEnvelope } from './envelope.ts';
 import type { ReusedBytes } from './reused-bytes.ts';
 
 export const replacedText = 'another archive is in its place; restart the store to go on in that';
 export const mainBranch = 'main';
-const newestFormat = 2;
 const [secretBytesMin, secretBytesMax] = [32, 4_096];
 
 export interface AccessDeps extends Runtime {
@@ -54,7 +54,7 @@ export interface ArchiveAccess {
 }
 
 interface ArchiveDescriptor {
-  readonly format: number;
+  readonly format: EnvelopeVersion;
   readonly id: string;
   readonly keyCheck: string | null;
 }
@@ -152,11 +152,11 @@ export class ArchiveObjects {
   /** A view of this archive that reaches its objects through another store. */
   readonly through: (objects: ObjectStore) => ArchiveObjects;
   readonly #access: ArchiveAccess;
-  readonly #version: 1 | 2;
+  readonly #version: EnvelopeVersion;
   readonly #envelope: ObjectEnvelope;
 
   /** `version`: of the envelopes that it writes. */
-  constructor(access: ArchiveAccess, id: string, version: 1 | 2 = 2) {
+  constructor(access: ArchiveAccess, id: string, version: EnvelopeVersion) {
     const { location, objects, secret } = access;
     this.location = location;
     this.id = id;
@@ -183,10 +183,10 @@ export class ArchiveObjects {
       }
       if (bytes === null) throw noArchive(location, `has "${names[0]}", and is no archive`);
     }
-    const { id, keyCheck } = descriptorOf(location, bytes);
+    const { format, id, keyCheck } = descriptorOf(location, bytes);
     if (keyCheck === keyCheckOf(secret, id)) {
       const own = access.isFolder === true ? whileMounted(access, bytes) : objects;
-      return new ArchiveObjects({ ...access, objects: own }, id);
+      return new ArchiveObjects({ ...access, objects: own }, id, format === 1 ? 2 : format);
     }
     const wrong =
       secret === null
@@ -198,11 +198,11 @@ export class ArchiveObjects {
   }
 
   /** Creates the archive if the location is empty. */
-  static async findOrCreate(access: ArchiveAccess): Promise<ArchiveObjects> {
+  static async findOrCreate(access: ArchiveAccess, format: 2 | 3): Promise<ArchiveObjects> {
     const found = await ArchiveObjects.find(access);
     if (found !== null) return found;
     const id = randomBytes(16).toString('hex');
-    const fields = { format: newestFormat, id, keyCheck: keyCheckOf(access.secret, id) };
+    const fields = { format, id, keyCheck: keyCheckOf(access.secret, id) };
     const text = JSON.stringify({ ...fields, sha256: checksumOf(fields) });
     await access.objects.create(descriptorName, Buffer.from(`${text}\n`));
     const created = await ArchiveObjects.find(access);
@@ -215,7 +215,8 @@ export class ArchiveObjects {
     if (name === mainBranch) return main;
     const folder = `branches/${name}`;
     const own = { location: `${main.location}/${folder}`, objects: inFolder(main.store, folder) };
-    const branch = new ArchiveObjects({ ...main.#access, ...own }, `${main.id}-${name}`);
+    const id = `${main.id}-${name}`;
+    const branch = new ArchiveObjects({ ...main.#access, ...own }, id, main.#version);
     return Object.assign(branch, { name, main });
   }
 
@@ -279,7 +280,7 @@ function descriptorOf(location: string, bytes: Buffer): ArchiveDescriptor {
   if (sha256 !== checksumOf(fields) || typeof id !== 'string') {
     throw archiveCorrupt(location, `${descriptorName} is cut or altered`);
   }
-  if (format === 1 || format === newestFormat) return { format, id, keyCheck };
+  if (format === 1 || format === 2 || format === 3) return { format, id, keyCheck };
   const message = `The archive ${location} has format ${format}; upgrade Themis to use it.`;
   throw new ThemisError('THEMIS_FORMAT_NEWER', message);
 }

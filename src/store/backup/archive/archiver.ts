@@ -75,6 +75,8 @@ export interface ArchiveSubject {
   readonly term: () => number | null;
   /** At a node: calls `progress` at the node that writes the archive. */
   readonly askWriter?: () => Promise<ArchiveProgress | null>;
+  /** At a node: false while a node of the previous release may come to write the archive. */
+  readonly isUpgraded?: () => boolean;
 }
 
 type KnownTimes = Pick<ArchiveStatus, 'earliestMs' | 'archivedMs' | 'baseMs'>;
@@ -574,7 +576,10 @@ export class Archiver implements RunningArchive {
   async #open(): Promise<ArchiveObjects> {
     const { location } = this.#access;
     const isNew = this.#archive === null && !this.#note?.mayName(location);
-    const found = await ArchiveObjects[isNew ? 'findOrCreate' : 'find'](this.#access);
+    const format = this.#subject?.isUpgraded?.() === false ? 2 : 3;
+    const found = await (isNew
+      ? ArchiveObjects.findOrCreate(this.#access, format)
+      : ArchiveObjects.find(this.#access));
     this.#archive ??= found;
     if (found !== null && found.id === this.#archive?.id) return this.#archive;
     this.#safeHead = null;

@@ -4,7 +4,7 @@
  *
  *   offset  size  field
  *        0     4  magic    "THAR"
- *        4     1  version  1; 2 if the contents are compressed with Brotli
+ *        4     1  version  1; 2 if the contents are compressed with Brotli, 3 with zstd
  *        5     1  cipher   0 none, 1 AES-256-GCM
  *        6     2  zero
  *   without a cipher: the contents, then the SHA-256 of id, name, a zero byte and all bytes before
@@ -23,8 +23,22 @@ const versionOffset = 4;
 const nonce = Buffer.alloc(12);
 /** Fewer bytes cost the event loop less than the way to a thread and back. */
 const threadBytesMin = 64 * KiB;
-const brotli = { params: { [zlib.constants.BROTLI_PARAM_QUALITY]: 1 } };
-const [compress, decompress] = [promisify(zlib.brotliCompress), promisify(zlib.brotliDecompress)];
+
+export type EnvelopeVersion = 1 | 2 | 3;
+
+const { BROTLI_PARAM_QUALITY, ZSTD_c_compressionLevel } = zlib.constants;
+const compressions = {
+  2: {
+    params: { [BROTLI_PARAM_QUALITY]: 1 },
+    compress: [zlib.brotliCompressSync, promisify(zlib.brotliCompress)],
+    decompress: [zlib.brotliDecompressSync, promisify(zlib.brotliDecompress)],
+  },
+  3: {
+    params: { [ZSTD_c_compressionLevel]: 1 },
+    compress: [zlib.zstdCompressSync, promisify(zlib.zstdCompress)],
+    decompress: [zlib.zstdDecompressSync, promisify(zlib.zstdDecompress)],
+  },
+} as const;
 
 export class ObjectEnvelope {
   readonly #id: string;
@@ -37,10 +51,14 @@ export class ObjectEnvelope {
     this.#key = key;
   }
 
-  async seal(name: string, parts: readonly Uint8Array[], version: 1 | 2, into?: ReusedBytes) {
+  async seal(
+    name: string,
+    parts: readonly Uint8Array[],
+    version: EnvelopeVersion,
+    into?: ReusedBytes,
+  ) {
     const join = (all: readonly Uint8Array[]): Buffer => into?.join(all) ?? Buffer.concat(all);
-    const contents =
-      version === 1 ? parts : [await this.#coded(join(parts), zlib.brotliCompressSync, compress)];
+    const contents = version === 1 ? parts : [await this.#coded(join(parts), version, 'compress')];
     const header = this.#headerOf(version);
     const context = this.#context(name, header);
     if (this.#key === null) return join([header, ...contents, hashOf(context, contents)]);
@@ -52,10 +70,10 @@ export class ObjectEnvelope {
 
   /** The contents; null if the object fails its check. */
   async open(name: string, sealed: Buffer): Promise<Buffer | null> {
-    const version = sealed[versionOffset] === 2 ? 2 : 1;
+    const version = ([2, 3] as const).find((one) => one === sealed[versionOffset]) ?? 1;
     const contents = this.#checked(name, sealed, this.#headerOf(version));
     if (contents === null || version === 1) return contents;
-    return this.#coded(contents, zlib.brotliDecompressSync, decompress);
+    return this.#coded(contents, version, 'decompress');
   }
 
   #checked(name: string, sealed: Buffer, header: Buffer): Buffer | null {
@@ -78,9 +96,11 @@ export class ObjectEnvelope {
     }
   }
 
-  #coded(bytes: Buffer, here: typeof zlib.brotliCompressSync, inThread: typeof compress) {
-    if (bytes.length < threadBytesMin) return here(bytes, brotli);
-    return this.#thread.take(() => inThread(bytes, { ...brotli, chunkSize: 16 * threadBytesMin }));
+  #coded(bytes: Buffer, version: 2 | 3, direction: 'compress' | 'decompress') {
+    const [here, inThread] = compressions[version][direction];
+    const options = direction === 'compress' ? { params: compressions[version].params } : {};
+    if (bytes.length < threadBytesMin) return here(bytes, options);
+    return this.#thread.take(() => inThread(bytes, { ...options, chunkSize: 16 * threadBytesMin }));
   }
 
   #headerOf(version: number): Buffer {

@@ -1,6 +1,6 @@
 /** Archives that are cut, altered, foreign or lack a piece, wrong keys, and wrong times. */
 import * as fs from 'node:fs';
-import { brotliDecompressSync } from 'node:zlib';
+import { zstdDecompressSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/api/database/index.ts';
@@ -44,7 +44,7 @@ function showsSecret(file: string): boolean {
   try {
     return (
       sealed.includes('a secret') ||
-      brotliDecompressSync(sealed.subarray(8, -32)).includes('a secret')
+      zstdDecompressSync(sealed.subarray(8, -32)).includes('a secret')
     );
   } catch {
     return false;

@@ -130,7 +130,7 @@ const emptyOwners: Record<string, [string, (at: (name: string) => string) => Pro
     async (at) => {
       const { signal } = new AbortController();
       const place = archiveLocationOf(at('archive'));
-      await ArchiveObjects.findOrCreate(accessTo(place, null, nodeRuntime(), signal));
+      await ArchiveObjects.findOrCreate(accessTo(place, null, nodeRuntime(), signal), 3);
       symlinkSync(at('unmounted/bases'), at('archive/bases'));
       const failed = open(at('former'), { ...small, archive: at('archive') });
       assert.is(await codeFrom(failed), 'THEMIS_ARCHIVE_UNAVAILABLE');
