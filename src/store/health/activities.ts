@@ -162,12 +162,15 @@ function leave(
   const leaderless = groups.filter(({ isWritable }) => !isWritable).map(({ group }) => group);
   const receivers = held
     .flatMap(({ replicas }) => replicas)
-    .filter((replica) => !replica.isVoter && replica.node !== node);
+    .filter((replica) => !replica.isVoter && replica.node !== node)
+    .map((replica) => nodes.find((one) => one.node === replica.node))
+    // After a recovery, the other lost nodes are still placed, and have no vote either.
+    .filter((one) => one?.state !== 'LOST');
   const obstacles = [
     leaderless.length > 0 ? `a majority of ${groupsName(leaderless)}` : null,
     held.length === 0 || held.some(hasPlace) ? null : 'a further node to take its replicas',
     state === 'DRAINING' && report === null ? `node ${node} to answer, or to count as lost` : null,
-    ...receivers.map((replica) => obstacleAt(nodes.find((one) => one.node === replica.node))),
+    ...receivers.map(obstacleAt),
     state === 'DRAINING' && fragments > 0 ? roomForFragments(node, cluster) : null,
     held.length === 0 && fragments > 0 ? `${plural(fragments, 'fragment')} to move` : null,
   ];

@@ -346,6 +346,15 @@ test('work in progress says how far it is, and what it waits for', () => {
       'The replicas of lost node 3 move: 0 of 1 shards.',
     ],
     [
+      healthOf(
+        4,
+        { 2: { state: 'LOST', isSilent: true }, 3: { state: 'LOST', isSilent: true } },
+        [1, 2, 3],
+        [1],
+      ),
+      'The replicas of lost node 3 move: 0 of 1 shards.',
+    ],
+    [
       healthOf(3, { 1: draining, 2: full, 3: null }),
       'Node 1 hands over its leadership: 0 of 1 shards; waits for a replica of shard 1 that has caught up.',
     ],

@@ -165,7 +165,7 @@ function healthLine({ value, failure, atMs }: LiveView<Health>, about: ConsoleAb
   const isStopped =
     value?.verdict === 'failed' &&
     value.groups.some(({ mayFail }) => mayFail < 0) &&
-    value.nodes.some(({ condition }) => condition === 'silent');
+    value.nodes.some(({ condition, isFenced }) => condition === 'silent' && !isFenced);
   const advice = [
     'Start the silent nodes again. If they are lost for good, ',
     el('code', 'themis cluster recover'),
