@@ -28,8 +28,8 @@ function makeTables(): Eight {
 }
 
 /**
- * The loop over bytes [from, end), from and to a raw register. V8 compiles the tables that a closure
- * holds into the code as constants, which makes it a quarter faster than tables of the module.
+ * The loop over bytes [from, end), from and to a raw register. V8 compiles the tables that a
+ * closure holds into the code as constants: a quarter faster than tables of the module.
  */
 function makeSlicing([t0, t1, t2, t3, t4, t5, t6, t7]: Eight) {
   return (bytes: Uint8Array, from: number, end: number, register: number): number => {
