@@ -17,13 +17,16 @@ interface AnsweredReplica extends ReplicaReport {
 type ReplicaProblem = NonNullable<ReplicaHealth['problem']>;
 
 /** The facts of a group against which each of its replicas is judged. */
-interface GroupFacts {
+interface GroupStanding {
   readonly voters: readonly number[];
   readonly leading: AnsweredReplica | undefined;
   readonly committed: number;
 }
 
-type ProblemRule = readonly [ReplicaProblem, (own: AnsweredReplica, group: GroupFacts) => boolean];
+type ProblemRule = readonly [
+  ReplicaProblem,
+  (own: AnsweredReplica, group: GroupStanding) => boolean,
+];
 
 /** A replica that its node reports has the problem of the first row that applies. */
 const problemRules: readonly ProblemRule[] = [
@@ -189,24 +192,24 @@ function presumedVoters({ nodes }: ClusterReport, answered: readonly AnsweredRep
   return [...voting, ...silent.map(({ node }) => node)].slice(0, size);
 }
 
-function problemOf(own: AnsweredReplica, group: GroupFacts): ReplicaHealth['problem'] {
+function problemOf(own: AnsweredReplica, group: GroupStanding): ReplicaHealth['problem'] {
   return problemRules.find(([, applies]) => applies(own, group))?.[0] ?? null;
 }
 
-function lacksVote(own: AnsweredReplica, { voters, leading }: GroupFacts): boolean {
+function lacksVote(own: AnsweredReplica, { voters, leading }: GroupStanding): boolean {
   // A replica learns of its promotion after its leader, which counts its vote from then on.
   const isPromoted = leading?.voters !== undefined && own.commit > 0;
   return !voters.includes(own.node) || (own.role === 'learner' && !isPromoted);
 }
 
-function isCutOff(own: AnsweredReplica, { leading }: GroupFacts): boolean {
+function isCutOff(own: AnsweredReplica, { leading }: GroupStanding): boolean {
   if (leading === undefined || leading === own) return false;
   const isUnheard = leading.report.hears?.includes(own.node) === false;
   const isDeaf = own.leader !== leading.node && own.report.hears?.includes(leading.node) === false;
   return isUnheard || isDeaf;
 }
 
-function lags(own: AnsweredReplica, { leading, committed }: GroupFacts): boolean {
+function lags(own: AnsweredReplica, { leading, committed }: GroupStanding): boolean {
   if (leading === own || own.isCaughtUp === true) return false;
   // Reports are not simultaneous, so under load a lag in entries says little.
   const isMeasured = own.isCaughtUp !== undefined;
