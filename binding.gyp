@@ -13,6 +13,7 @@
         "native/binding/compression.cc",
         "native/binding/crc32c.cc",
         "native/binding/file_lock.cc",
+        "native/binding/file_writes.cc",
         "native/binding/fragment_reads.cc",
         "native/binding/level.cc",
         "native/binding/pages.cc",

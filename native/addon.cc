@@ -5,6 +5,7 @@
 #include "binding/allocation.h"
 #include "binding/compression.h"
 #include "binding/file_lock.h"
+#include "binding/file_writes.h"
 #include "binding/fragment_reads.h"
 #include "binding/level.h"
 #include "binding/pages.h"
@@ -56,6 +57,7 @@ Napi::Object initialize(Napi::Env env, Napi::Object exports) {
   themis::binding::add_file_lock(env, exports);
   themis::binding::add_pages(env, exports);
   themis::binding::add_allocation(env, exports);
+  themis::binding::add_file_writes(env, exports);
   themis::binding::add_quotas(env, exports);
   themis::binding::add_level(env, exports);
   themis::binding::add_compression(env, exports);

@@ -13,7 +13,7 @@ const known = new Set(
    pthread_detach pthread_mutex_destroy pthread_mutex_init pthread_mutex_lock
    pthread_mutex_trylock pthread_mutex_unlock pthread_once pthread_self pwrite readdir rename
    rmdir snprintf stderr strerror strlen strrchr strtoull sync_file_range syscall sysconf unlink
-   usleep vsnprintf`.split(/\s+/),
+   pwritev usleep vsnprintf`.split(/\s+/),
 );
 
 export function importsOf(addon) {

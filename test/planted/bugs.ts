@@ -295,7 +295,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'the zeros behind a value are left out',
     file: 'src/storage/blob/encode-stripes.ts',
-    find: `padStripe(slab.bytes, stripe, bytes, stride);`,
+    find: `padStripe(slab.bytes, { ...stripe, length }, bytes, stride);`,
     replace: '',
     test: 'test/storage/blob/encode-stripes.test.ts',
     expects: 'what the memory held before does not show',

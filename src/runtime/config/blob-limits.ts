@@ -28,6 +28,8 @@ export const volumeBytes = 256 * MiB;
 export const deviceReserveBytes = 32 * MiB;
 /** Bytes of fragments written by one call, unless one fragment alone is longer. */
 export const groupBytesMax = 8 * MiB;
+/** The same for devices of one drive: it writes one task while callers prepare the next. */
+export const sharedGroupBytesMax = 1536 * KiB;
 /** Fragments written by one call; vectored writes take at most 1,024 buffers. */
 export const groupFragmentsMax = 512;
 /** Bytes that compaction copies and verifies in one step, unless one fragment alone is longer. */

@@ -28,8 +28,8 @@ export { hasDescriptors, withDescriptors } from './files/descriptors.ts';
 export { type DiskLane, DiskMeter, type DiskTrouble, diskTroubleText } from './files/disk-meter.ts';
 export { type FileLinks, hardLinks, symbolicLinks } from './files/file-links.ts';
 export { type FileLockCall, isLockedHere, lockFile } from './files/file-lock.ts';
-export type { FileHandle, FileSystem, Space } from './files/file-system.ts';
-export { nodeFileSystem } from './files/file-system-node.ts';
+export type { FileHandle, FileSystem, Space, VectorWrite } from './files/file-system.ts';
+export { nodeFileSystem, type WriteFilesCall } from './files/file-system-node.ts';
 export { volatileFileSystem } from './files/file-system-volatile.ts';
 export {
   copyFolder,

@@ -1,6 +1,6 @@
 /**
  * Errors shaped like the operating system's: for arguments that Themis refuses before a system call
- * would, and for the memory file system and the fault injector of tests.
+ * would, for the addon's writes, and for the memory file system and the fault injector of tests.
  */
 
 /** The error codes that the file-system port is known to throw. */
@@ -36,7 +36,7 @@ export class SystemError extends Error {
   readonly path: string;
 
   constructor(code: SystemErrorCode, syscall: string, path: string) {
-    super(`${code}: ${explanations[code]}, ${syscall} '${path}'`);
+    super(`${code}: ${explanations[code] ?? 'failed'}, ${syscall} '${path}'`);
     this.name = 'SystemError';
     this.code = code;
     this.syscall = syscall;

@@ -20,11 +20,12 @@ export function loadFileLock(force: string | undefined): FileLockCall | null {
   return addonFor(force)?.fileLock ?? null;
 }
 
-/** Without the addon, the file system lacks quotas and `allocate`. */
+/** Without the addon, the file system lacks quotas, `allocate` and `writeTogether`. */
 export function loadFileSystem(force: string | undefined): FileSystem {
-  const { subvolume, userQuotas, allocate, makeSparse } = addonFor(force) ?? {};
+  const { subvolume, userQuotas, allocate, makeSparse, writeFiles } = addonFor(force) ?? {};
   const hasCalls = subvolume !== undefined && userQuotas !== undefined;
-  return nodeFileSystem(hasCalls ? { subvolume, userQuotas } : null, allocate, makeSparse);
+  const quotas = hasCalls ? { subvolume, userQuotas } : null;
+  return nodeFileSystem(quotas, allocate, makeSparse, writeFiles);
 }
 
 /** Returns a function that frees the pages of a view, and leaves its contents undefined. */

@@ -11,7 +11,7 @@ import { readPieces } from './read-pieces.ts';
 import { readBack, rebuildStripes, verifyFragments } from './rebuild-stripes.ts';
 import { readScrubNote, writeScrubNote } from './scrub-note.ts';
 import { scrubStripes } from './scrub-stripe.ts';
-import { TaskContext } from './task-context.ts';
+import { TaskContext, type TaskDeps } from './task-context.ts';
 
 /** Argument and result of every task. */
 export type BlobTasks = {
@@ -25,6 +25,8 @@ export type BlobTasks = {
 export interface BlobCompute {
   /** Useful number of concurrent tasks. Tasks that hang on a device hold up no others. */
   readonly threads: number;
+  /** For tasks on the event loop; null if the coder is too slow for that. */
+  loopDeps?(): TaskDeps | null;
   /**
    * `report` receives the time of a task that ran in a thread. Errors: THEMIS_OVERLOADED,
    * THEMIS_CLOSED, THEMIS_TASK_FAILED, and what the task throws.

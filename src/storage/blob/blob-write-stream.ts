@@ -18,7 +18,7 @@ export class BlobWriteStream implements PartSource {
   #filled = 0;
   #length = 0;
   #state: WriteStreamState = { kind: 'open' };
-  /** True from `next` until `copied`. */
+  /** True from `next` until `copy`. */
   #isTaken = false;
   /** A `write` that waits for room in the buffer. */
   readonly #room = new Waiters();
@@ -88,11 +88,8 @@ export class BlobWriteStream implements PartSource {
     return this.#filled;
   }
 
-  take(): Uint8Array {
-    return this.#gathered.subarray(0, this.#filled);
-  }
-
-  copied(): void {
+  copy(fill: (part: Uint8Array) => void): void {
+    fill(this.#gathered.subarray(0, this.#filled));
     this.#isTaken = false;
     this.#filled = 0;
     this.#room.wake();

@@ -24,11 +24,13 @@ import {
   fillSlot,
   framesOf,
   fullStripeBytes,
+  rawFrames,
   slotBytes,
   stripeCount,
   sumOf,
 } from './stripe-layout.ts';
 import { type StripeListener, StripeWrite } from './stripe-write.ts';
+import { asThemisError } from './task-error.ts';
 
 /** A durable value that the log does not reference yet. */
 export interface BlobDraft {
@@ -44,9 +46,8 @@ export interface PartSource {
    * `pull` when it has a part.
    */
   next(): number | 'wait' | 'end';
-  /** The bytes of that part; they must not change until `copied`. */
-  take(): Uint8Array;
-  copied(): void;
+  /** Passes the bytes of that part to `fill`, at once or before the promise resolves. */
+  copy(fill: (part: Uint8Array) => void): Promise<void> | void;
 }
 
 export interface WriterDeps {
@@ -81,7 +82,7 @@ export class BlobWriter implements StripeListener {
   readonly #source: PartSource;
   readonly #listener: WriterListener;
   readonly #digests: Uint32Array[] = [];
-  /** By stripe. Used only if the writer compresses. */
+  /** By stripe. */
   readonly #frames: Uint32Array[] = [];
   readonly #compresses: boolean;
   readonly #nonce: Uint8Array;
@@ -243,36 +244,30 @@ export class BlobWriter implements StripeListener {
     const withdraw = this.#deps.slab.request(slotBytes(this.code, length), (offset) => {
       isGranted = true;
       this.#withdraw = null;
-      this.#encode({ stripe, length, offset });
+      void this.#encode(stripe, length, offset);
       this.pull();
     });
     if (!isGranted) this.#withdraw = withdraw;
   }
 
-  #encode(shape: {
-    readonly stripe: number;
-    readonly length: number;
-    readonly offset: number;
-  }): void {
+  async #encode(stripe: number, length: number, offset: number): Promise<void> {
     const { blob, code } = this;
     const { data, parity } = code;
-    const write = new StripeWrite({ ...shape, code, blob }, this.#deps, this);
+    const write = new StripeWrite({ stripe, offset, code, blob }, this.#deps, this);
     this.#inFlight.add(write);
-    fillSlot(this.#deps.slab.bytes, shape.offset, code, this.#source.take());
-    this.#source.copied();
-    this.#deps.encoder.add(
-      { ...shape, blob, data, parity, compresses: this.#compresses },
-      (digests, frames) => {
-        this.#digests[shape.stripe] = digests;
-        this.#frames[shape.stripe] = frames;
-        if (this.#state === 'failed') this.answered(write);
-        else write.place(this.#compresses ? sumOf(frames) : shape.length);
-      },
-      (error) => {
-        this.fail(error);
-        this.answered(write);
-      },
-    );
+    try {
+      await this.#source.copy((part) => fillSlot(this.#deps.slab.bytes, offset, code, part));
+      const shape = { blob, stripe, length, offset, data, parity, compresses: this.#compresses };
+      const words = await this.#deps.encoder.encode(shape);
+      const frames =
+        words.length > data + parity ? words.subarray(data + parity) : rawFrames(length);
+      this.#digests[stripe] = words.subarray(0, data + parity);
+      this.#frames[stripe] = frames;
+      if (this.#state !== 'failed') return write.place(sumOf(frames));
+    } catch (error) {
+      this.fail(asThemisError(error, 'encoding a value'));
+    }
+    this.answered(write);
   }
 
   #checkDurable(): void {
@@ -293,7 +288,7 @@ export class BlobWriter implements StripeListener {
       length: this.#length,
       stripeBytes: this.stripeBytes,
       digests: joined(this.#digests),
-      ...(this.#compresses && sumOf(frames) < this.#length && { frames }),
+      ...(sumOf(frames) < this.#length && { frames }),
     };
     try {
       checkBlobLength(manifest);

@@ -150,6 +150,7 @@ export class BlobWrites implements WriterListener {
       });
     }
     this.#ticker?.cancel();
+    this.#resources?.writerDeps.encoder.close();
     this.#resources?.writerDeps.slab.close();
   }
 
@@ -242,16 +243,10 @@ class ValueSource implements PartSource {
     return Math.min(this.#partBytes, this.#length - this.#at);
   }
 
-  take(): Uint8Array {
+  copy(fill: (part: Uint8Array) => void): void {
     const from = this.#at;
     this.#at = Math.min(from + this.#partBytes, this.#length);
-    return this.#value === null
-      ? must(this.#kept.shift(), 'a part that was asked for is kept')
-      : this.#value.subarray(from, this.#at);
-  }
-
-  copied(): void {
-    // No writer waits for space.
+    fill(this.#value?.subarray(from, this.#at) ?? must(this.#kept.shift(), 'a part is kept'));
   }
 
   /** Copies the parts that were not taken yet. */

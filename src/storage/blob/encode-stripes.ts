@@ -3,10 +3,9 @@
  * Each fragment is then written to its device unchanged.
  */
 import { limits } from '../../runtime/config/index.ts';
-import type { Slab } from '../../runtime/kernel/index.ts';
 import { sealFragment } from '../device/index.ts';
 import { compressStripe } from './frames.ts';
-import { fragmentLength, frameCount, type StripeInSlot, strideOf, sumOf } from './stripe-layout.ts';
+import { fragmentLength, type StripeInSlot, strideOf, sumOf } from './stripe-layout.ts';
 import type { PostedSlab, TaskContext } from './task-context.ts';
 
 /** Its length is at least 1. */
@@ -23,39 +22,26 @@ export interface EncodeArgument {
   readonly stripes: readonly StripeToEncode[];
 }
 
-/** Words that a stripe has in the result of `encodeStripes`. */
-export function resultWords({ data, parity, length, compresses }: StripeToEncode): number {
-  return data + parity + (compresses ? frameCount(length) : 0);
+export function encodeStripes(argument: EncodeArgument, context: TaskContext): Uint32Array[] {
+  return argument.stripes.map((stripe) => encodeStripe(stripe, argument, context));
 }
 
-/** For each stripe in the order given: its digests, then its frames if it is to be compressed. */
-export function encodeStripes(argument: EncodeArgument, context: TaskContext): Uint32Array {
-  const slab = context.slabOf(argument.slab);
-  const words = new Uint32Array(argument.stripes.reduce((sum, one) => sum + resultWords(one), 0));
-  let at = 0;
-  for (const stripe of argument.stripes) {
-    const frames = stripe.compresses ? compressStripe(context.kernel, slab.bytes, stripe) : null;
-    const stored = frames === null ? stripe : { ...stripe, length: sumOf(frames) };
-    encodeStripe(stored, argument, slab, context, words, at);
-    if (frames !== null) words.set(frames, at + stripe.data + stripe.parity);
-    at += resultWords(stripe);
-  }
-  return words;
-}
-
-function encodeStripe(
+/** Returns the digests of the stripe's fragments, then its frames if it `compresses`. */
+export function encodeStripe(
   stripe: StripeToEncode,
-  argument: EncodeArgument,
-  slab: Slab,
+  argument: Omit<EncodeArgument, 'stripes'>,
   context: TaskContext,
-  digests: Uint32Array,
-  firstDigest: number,
-): void {
-  const { data, parity, offset, length } = stripe;
+): Uint32Array {
+  const slab = context.slabOf(argument.slab);
+  const frames = stripe.compresses ? compressStripe(context.kernel, slab.bytes, stripe) : null;
+  const length = frames === null ? stripe.length : sumOf(frames);
+  const { data, parity, offset } = stripe;
+  const words = new Uint32Array(data + parity + (frames?.length ?? 0));
+  words.set(frames ?? [], data + parity);
   const { blockBytes, clusterId, nonce } = argument;
   const bytes = fragmentLength(stripe, length);
   const stride = strideOf(bytes);
-  padStripe(slab.bytes, stripe, bytes, stride);
+  padStripe(slab.bytes, { ...stripe, length }, bytes, stride);
   const blocks = Math.ceil(bytes / blockBytes);
   const checksums = new Uint32Array((data + parity) * blocks);
   const start = offset + limits.blockBytes;
@@ -70,7 +56,7 @@ function encodeStripe(
     }
   }
   for (let number = 0; number < data + parity; number++) {
-    digests[firstDigest + number] = sealFragment(
+    words[number] = sealFragment(
       context.kernel,
       slab.bytes,
       offset + number * stride,
@@ -89,6 +75,7 @@ function encodeStripe(
       checksums.subarray(number * blocks, (number + 1) * blocks),
     );
   }
+  return words;
 }
 
 /** Zeroes the padding, since slots are reused. */

@@ -30,6 +30,20 @@ const storedShareMax = 7 / 8;
 /** Long enough to hold several records, whose common parts Snappy finds. */
 const sampleBytes = 8 * KiB;
 
+/** For each frame, whether a sample from its middle shrinks. */
+export function compressibleFrames(kernel: Kernel, slab: Uint8Array, stripe: FilledStripe) {
+  return Array.from(rawFrames(stripe.length), (length, frame) => {
+    const sampled = Math.min(sampleBytes, length);
+    const from = frame * frameBytes + ((length - sampled) >>> 1);
+    return compressed(kernel, bytesIn(slab, stripe, from, sampled)) !== null;
+  });
+}
+
+function compressed({ snappy }: Kernel, bytes: Uint8Array): Uint8Array | null {
+  const block = must(snappy, 'only a kernel with Snappy is asked to compress').compress(bytes);
+  return block.length <= storedShareMax * bytes.length ? block : null;
+}
+
 /**
  * Replaces the bytes in a slot by their frames, unless those take as many blocks of the devices.
  * Returns the stored length of each frame.
@@ -39,15 +53,12 @@ export function compressStripe(
   slab: Uint8Array,
   stripe: FilledStripe,
 ): Uint32Array {
-  const { compress } = must(kernel.snappy, 'only a kernel with Snappy is asked to compress');
-  const compressed = (from: number, length: number): Uint8Array | null => {
-    const block = compress(bytesIn(slab, stripe, from, length));
-    return block.length <= storedShareMax * length ? block : null;
-  };
   const raw = rawFrames(stripe.length);
-  const blocks = Array.from(raw, (length, frame) => {
-    const [from, sampled] = [frame * frameBytes, Math.min(sampleBytes, length)];
-    return compressed(from + ((length - sampled) >>> 1), sampled) && compressed(from, length);
+  const blocks = compressibleFrames(kernel, slab, stripe).map((isCompressible, frame) => {
+    const length = raw[frame] as number;
+    return isCompressible
+      ? compressed(kernel, bytesIn(slab, stripe, frame * frameBytes, length))
+      : null;
   });
   const frames = raw.map((length, frame) => blocks[frame]?.length ?? length);
   if (slotBytes(stripe, sumOf(frames)) === slotBytes(stripe, stripe.length)) return raw;

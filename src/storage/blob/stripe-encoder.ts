@@ -1,42 +1,43 @@
-/** Encodes stripes in compute threads; waiting stripes share a task. */
-import type { ThemisError } from '../../runtime/base/index.ts';
+/**
+ * Encodes stripes in compute threads, where waiting stripes share a task. A short stripe that needs
+ * no compression is encoded on the event loop: that takes less time there than a trip to a thread.
+ */
 import { limits } from '../../runtime/config/index.ts';
 import type { BlobCompute } from './blob-tasks.ts';
-import { type EncodeArgument, resultWords, type StripeToEncode } from './encode-stripes.ts';
+import { type EncodeArgument, encodeStripe, type StripeToEncode } from './encode-stripes.ts';
+import { compressibleFrames } from './frames.ts';
 import { TaskBatcher } from './task-batcher.ts';
-import { asThemisError } from './task-error.ts';
+import { TaskContext } from './task-context.ts';
 
 export class StripeEncoder {
+  readonly #common: Omit<EncodeArgument, 'stripes'>;
+  readonly #loop: TaskContext | null;
   readonly #batcher: TaskBatcher<StripeToEncode, Uint32Array>;
 
   constructor(compute: BlobCompute, common: Omit<EncodeArgument, 'stripes'>) {
+    this.#common = common;
+    const loopDeps = compute.loopDeps?.();
+    this.#loop = loopDeps ? new TaskContext(loopDeps) : null;
     this.#batcher = new TaskBatcher<StripeToEncode, Uint32Array>({
-      run: async (stripes) => {
-        const words = await compute.run('encode-stripes', { ...common, stripes });
-        let end = 0;
-        return stripes.map(resultWords).map((count) => {
-          end += count;
-          return words.slice(end - count, end);
-        });
-      },
+      run: (stripes) => compute.run('encode-stripes', { ...common, stripes }),
       tasksMax: compute.threads,
       bytesOf: ({ length }) => length,
       bytesMax: limits.blobEncodeBytes,
     });
   }
 
-  /** `done` receives the digests of the stripe's fragments, and its frames if it `compresses`. */
-  add(
-    stripe: StripeToEncode,
-    done: (digests: Uint32Array, frames: Uint32Array) => void,
-    failed: (error: ThemisError) => void,
-  ): void {
-    const width = stripe.data + stripe.parity;
-    this.#batcher
-      .run(stripe)
-      .then((words) => done(words.subarray(0, width), words.subarray(width)))
-      .catch((error: unknown) => {
-        failed(asThemisError(error, 'encoding a value'));
-      });
+  /** See `encodeStripe`. The frames may be missing if none is compressed. */
+  async encode(stripe: StripeToEncode): Promise<Uint32Array> {
+    const loop = this.#loop;
+    if (loop === null || stripe.length > limits.blobEncodeBytes) return this.#batcher.run(stripe);
+    const { memory } = this.#common.slab;
+    const shrinks =
+      stripe.compresses && compressibleFrames(loop.kernel, memory, stripe).includes(true);
+    if (shrinks) return this.#batcher.run(stripe);
+    return encodeStripe({ ...stripe, compresses: false }, this.#common, loop);
+  }
+
+  close(): void {
+    this.#loop?.close();
   }
 }

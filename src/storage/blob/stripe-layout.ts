@@ -15,7 +15,7 @@
  * In the slab a stripe is a slot of k + m strides: fragment i from slot + i x stride on, a page for
  * its header, then its data, then zeros up to the next page: as it lies on its device.
  */
-import { alignUp, assert, KiB } from '../../runtime/base/index.ts';
+import { alignUp, assert, copyShared, KiB } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import type { Code } from './redundancy.ts';
 
@@ -150,7 +150,7 @@ export function fillSlot(slab: Uint8Array, offset: number, code: Code, part: Uin
   const stride = strideOf(bytes);
   for (let number = 0; number * bytes < part.length; number++) {
     const piece = part.subarray(number * bytes, (number + 1) * bytes);
-    slab.set(piece, offset + number * stride + limits.blockBytes);
+    copyShared(slab, offset + number * stride + limits.blockBytes, piece);
   }
 }
 

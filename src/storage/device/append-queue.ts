@@ -59,6 +59,8 @@ type Job = AppendJob | CopyJob | SealJob;
 export interface AppendQueueDeps {
   readonly call: DeviceCall;
   readonly book: VolumeBook;
+  /** The device is in the data folder, so its appends may share a task with other such devices. */
+  readonly isInside?: boolean;
   /** Why a job of this kind cannot be written now; null if it can. */
   readonly refusal: (kind: 'append' | 'copy') => ThemisError | null;
   /** Indexes durable fragments, before their callers are notified. */
@@ -75,6 +77,8 @@ export class AppendQueue {
   #pump: Promise<void> | null = null;
   /** An existing index file must be removed before the current volume is written. */
   #isIndexed = false;
+  /** The drive of the current volume, if other devices may share it. */
+  #drive: string | undefined;
 
   constructor(deps: AppendQueueDeps) {
     this.#deps = deps;
@@ -166,6 +170,7 @@ export class AppendQueue {
         volumeBytes: current.fileBytes,
       });
       if (reopened.kind === 'fault') return reopened;
+      if (this.#deps.isInside) this.#drive = reopened.value;
       this.#isIndexed = false;
       return { kind: 'done', value: current } as const;
     }
@@ -174,6 +179,7 @@ export class AppendQueue {
     const { volumeBytes } = book;
     const created = await call.run('create-volume', { volume, volumeBytes });
     if (created.kind === 'fault') return created;
+    if (this.#deps.isInside) this.#drive = created.value;
     const added = book.add(volume, volumeBytes, volumeDataOffset, false);
     book.use(added);
     return { kind: 'done', value: added } as const;
@@ -192,6 +198,7 @@ export class AppendQueue {
     const position = volume.end;
     const written = await this.#deps.call.run('append', {
       group: { volume: volume.number, position, memory, pieces },
+      drive: this.#drive,
     });
     if (written.kind === 'fault') {
       await this.#failed(written.fault, group);
@@ -211,14 +218,14 @@ export class AppendQueue {
   #takeGroup(volume: Volume): AppendJob[] {
     const group: AppendJob[] = [];
     let [bytes, low, high] = [0, Number.POSITIVE_INFINITY, 0];
+    const bytesMax = this.#drive ? limits.sharedGroupBytesMax : limits.groupBytesMax;
     for (const job of this.#jobs) {
       if (job.kind !== 'append' || group.length === limits.groupFragmentsMax) break;
       [low, high] = [Math.min(low, job.offset), Math.max(high, job.offset)];
       const isFirst = group.length === 0;
       const fits = volume.end + bytes + job.bytes <= volume.fileBytes;
       // At a hung device, the group keeps the slots of its stripes. Other writes need the rest.
-      const isSmall =
-        bytes + job.bytes <= limits.groupBytesMax && 3 * (high - low) <= job.memory.length;
+      const isSmall = bytes + job.bytes <= bytesMax && 3 * (high - low) <= job.memory.length;
       const isSameMemory = group[0] === undefined || group[0].memory === job.memory;
       if (!isFirst && !(fits && isSmall && isSameMemory && job.isWanted?.() !== false)) break;
       group.push(job);

@@ -9,6 +9,7 @@ import {
   hasMark,
   makeSyncedFolder,
   SystemError,
+  unlessRefused,
 } from '../../runtime/io/index.ts';
 import { type Kernel, loadFileSystem, loadKernel } from '../../runtime/kernel/index.ts';
 import { type Outcome, outcomeOf } from '../../runtime/pool/index.ts';
@@ -41,6 +42,12 @@ interface OnVolume extends OnDevice {
   readonly volume: number;
 }
 
+export interface Append extends OnDevice {
+  readonly group: WriteGroup;
+  /** Appends with the same drive may share a task. */
+  readonly drive?: string | undefined;
+}
+
 export interface ProbeResult {
   readonly found: FoundFolder;
   /** Null if the folder is not a device. */
@@ -64,7 +71,7 @@ type DeviceTaskTable = typeof tasks;
 export type DeviceTasks = {
   [T in keyof DeviceTaskTable]: {
     argument: Parameters<DeviceTaskTable[T]>[0];
-    result: ReturnType<DeviceTaskTable[T]>;
+    result: Awaited<ReturnType<DeviceTaskTable[T]>>;
   };
 };
 
@@ -122,22 +129,21 @@ const tasks = {
     return { ...listing, room: deps.space.room(setting.path) };
   },
   'load-volume': ({ setting, volume }: OnVolume, deps) => filesOf(setting, deps).load(volume),
+  /** This and `reopen-volume` return the volume's `driveOf`. */
   'create-volume': ({ setting, volume, volumeBytes }: OnVolume & { volumeBytes: number }, deps) => {
     deps.volumes.forget(volumePath(setting.path, volume));
     filesOf(setting, deps).create(volume, volumeBytes);
+    return driveOf(volumePath(setting.path, volume), deps);
   },
   'reopen-volume': ({ setting, volume, volumeBytes }: OnVolume & { volumeBytes: number }, deps) => {
     deps.volumes.forget(volumePath(setting.path, volume));
     filesOf(setting, deps).reopen(volume, volumeBytes);
+    return driveOf(volumePath(setting.path, volume), deps);
   },
   'write-index': ({ setting, index }: OnDevice & { index: IndexContents }, deps) =>
     filesOf(setting, deps).writeIndex(index),
-  /** `full`: nothing was written, because the remaining space is reserved for compaction. */
-  append: ({ setting, group }: OnDevice & { group: WriteGroup }, deps): 'written' | 'full' => {
-    if (!deps.space.takes(setting.path, bytesOf(group))) return 'full';
-    new VolumeWriter({ ...deps, setting }).append(group);
-    return 'written';
-  },
+  append,
+  'append-together': appendTogether,
   copy: ({ setting, step }: OnDevice & { step: CopyStep }, deps) =>
     new VolumeWriter({ ...deps, setting }).copy(step),
   verify: ({ setting, volume, fragment }: OnVolume & { fragment: ListedFragment }, deps) =>
@@ -157,6 +163,40 @@ const tasks = {
   'trim-volume': ({ setting, volume, end }: OnVolume & { end: number }, deps) =>
     filesOf(setting, deps).trim(volume, end),
 } satisfies Record<string, (argument: never, deps: DeviceTaskDeps) => unknown>;
+
+/** `full`: nothing was written, because the remaining space is reserved for compaction. */
+function append({ setting, group }: Append, deps: DeviceTaskDeps): 'written' | 'full' {
+  if (!deps.space.takes(setting.path, bytesOf(group))) return 'full';
+  new VolumeWriter({ ...deps, setting }).append(group);
+  return 'written';
+}
+
+/** Appends to devices of one drive at the same time. Each append has its own outcome. */
+function appendTogether(
+  { setting, groups }: OnDevice & { groups: readonly (WriteGroup & { path: string })[] },
+  deps: DeviceTaskDeps,
+): Promise<Outcome<unknown>[]> {
+  const appends = groups.map((group) => ({ setting: { ...setting, path: group.path }, group }));
+  const writerOf = (one: Append) => new VolumeWriter({ ...deps, setting: one.setting });
+  const bytes = groups.reduce((sum, group) => sum + bytesOf(group), 0);
+  // If a device is full or gone, nothing is written here. Each append then meets its own error.
+  const begun = unlessRefused(() => {
+    if (!deps.space.takes(setting.path, bytes)) return null;
+    return deps.fileSystem.writeTogether?.(appends.map((one) => writerOf(one).vectorOf(one.group)));
+  });
+  const finish = (one: Append, at: number) => {
+    if (!begun) return append(one, deps);
+    writerOf(one).append(one.group, begun[at]);
+    return 'written';
+  };
+  return Promise.all(appends.map((one, at) => outcomeOf(() => finish(one, at))));
+}
+
+/** The file system of a volume; undefined if `writeTogether` would not overlap its syncs. */
+function driveOf(path: string, { fileSystem, volumes }: DeviceTaskDeps): string | undefined {
+  const overlaps = fileSystem.writeTogether && volumes.use(path, 'write', (one) => one.isDirect);
+  return overlaps ? fileSystem.space(path).fileSystemId : undefined;
+}
 
 function bytesOf({ pieces }: WriteGroup): number {
   let bytes = 0;

@@ -1,24 +1,28 @@
 /**
  * Runs the tasks of devices in threads that all stores of a process share. A device has one task at
- * a time, in the order of the calls; a thread works for any device.
+ * a time, in the order of the calls; a thread works for any device. Appends that wait for one drive
+ * run as one task: their devices can only hang together.
  *
  * A thread takes about 100 ms of processor time to start. So there is one, and another is started
- * only when tasks have waited `waitedMaxMs` together: in a long run of writes, or behind a hung
- * drive. A thread that a hung drive holds does not count against the limit. Underused threads exit.
+ * only when tasks have waited `waitedMaxMs` together within `windowMs`: for slow or hung drives.
+ * A thread that a hung drive holds does not count against the limit. Underused threads exit.
  */
 import { harmless, must } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
-import type { TimerHandle, Timing } from '../../runtime/io/index.ts';
-import { type ThreadPool, UserTasks } from '../../runtime/pool/index.ts';
-import type { DeviceTasks, DeviceThreads } from './device-tasks.ts';
+import { atEndOfTick, type TimerHandle, type Timing } from '../../runtime/io/index.ts';
+import {
+  type Outcome,
+  outcomeValue,
+  type ThreadPool,
+  UserTasks,
+} from '../../runtime/pool/index.ts';
+import type { Append, DeviceMessage, DeviceTasks, DeviceThreads } from './device-tasks.ts';
 import type { DeviceLocation } from './volume-files.ts';
 
 /** About the time of a few multi-megabyte values on drives that take 5 ms to sync. */
 const waitedMaxMs = 500;
 /** A task this old holds its thread. Devices that wait behind it must not seem to hang, too. */
 const heldMs = limits.hungCallMs / 2;
-/** After this long without tasks, a run of writes is over. */
-const pauseMs = 100;
 /** Interval of the check whether waiting tasks need another thread. */
 const checkMs = 20;
 /** A thread is kept if all threads were busy for `busyPart` of this window. */
@@ -34,7 +38,9 @@ interface Thread {
   isStarting: boolean;
 }
 
-type Task = (thread: Thread, isMoved: boolean) => Promise<void>;
+interface Task extends DeviceMessage {
+  readonly resolve: (result: Promise<unknown>) => void;
+}
 
 /** The queued tasks of one device. */
 interface DeviceQueue {
@@ -57,12 +63,13 @@ export class SharedDeviceThreads {
   readonly #ready = new Set<DeviceQueue>();
   /** Limit for all stores together. */
   #threadsMax = 0;
-  /** Total wait of all tasks in this run of writes, since the last thread started. */
+  /** Total wait of all tasks in this window, since the last thread started. */
   #waitedMs = 0;
   #busyMs = 0;
   #lastMs = 0;
   #windowEndMs = 0;
   #timer: TimerHandle | null = null;
+  #isDispatchDue = false;
 
   constructor(deps: SharedThreadsDeps) {
     this.#deps = deps;
@@ -80,7 +87,7 @@ export class SharedDeviceThreads {
     this.#measure();
     queue.tasks.push(task);
     if (!queue.isRunning) this.#ready.add(queue);
-    this.#dispatch();
+    this.#dispatchSoon();
   }
 
   /** Closes the files of unused devices, so that their drives can be unmounted. */
@@ -95,13 +102,21 @@ export class SharedDeviceThreads {
     await Promise.all(closing);
   }
 
+  /** By the end of the tick, every device has queued its fragment of a stripe. */
+  #dispatchSoon(): void {
+    if (!this.#isDispatchDue) atEndOfTick(() => this.#dispatch());
+    this.#isDispatchDue = true;
+  }
+
   #dispatch(): void {
+    this.#isDispatchDue = false;
     this.#measure();
     for (const queue of this.#ready) {
       const thread = this.#idleFor(queue);
       if (thread === undefined) break;
-      this.#ready.delete(queue);
-      void this.#run(queue, thread);
+      const drive = driveOf(queue);
+      const queues = drive ? [...this.#ready].filter((one) => driveOf(one) === drive) : [queue];
+      void this.#run(queues, thread);
     }
     if (this.#ready.size === 0) return;
     this.#timer ??= this.#deps.timers.after(checkMs, () => {
@@ -110,20 +125,26 @@ export class SharedDeviceThreads {
     });
   }
 
-  async #run(queue: DeviceQueue, thread: Thread): Promise<void> {
-    const task = must(queue.tasks.shift(), 'a task of a device that is ready');
-    const isMoved = queue.thread !== thread;
-    queue.thread = thread;
-    queue.isRunning = true;
+  /** Runs the next task of each device. */
+  async #run(queues: readonly DeviceQueue[], thread: Thread): Promise<void> {
+    const tasks = queues.map((queue) => must(queue.tasks.shift(), 'a task of a ready device'));
+    const isMoved = queues.some((queue) => queue.thread !== thread);
+    for (const queue of queues) {
+      this.#ready.delete(queue);
+      queue.thread = thread;
+      queue.isRunning = true;
+    }
     thread.isBusy = true;
     thread.beganMs = this.#lastMs;
-    await task(thread, isMoved);
+    await runIn(thread.pool, tasks, isMoved).catch(harmless('the tasks get the error'));
     this.#measure();
-    queue.isRunning = false;
     thread.isBusy = false;
     thread.isStarting = false;
-    if (queue.tasks.length > 0) this.#ready.add(queue);
-    this.#dispatch();
+    for (const queue of queues) {
+      queue.isRunning = false;
+      if (queue.tasks.length > 0) this.#ready.add(queue);
+    }
+    this.#dispatchSoon();
   }
 
   /** Picks an idle thread: the device's last one, any other, or a new one if worthwhile. */
@@ -150,7 +171,6 @@ export class SharedDeviceThreads {
     // Waiting for a thread to start is no reason to start another.
     const isStarting = this.#threads.some((thread) => thread.isStarting);
     if (!isStarting) this.#waitedMs += this.#ready.size * passed;
-    if (busy === 0 && passed > pauseMs) this.#waitedMs = 0;
     if (now < this.#windowEndMs) return;
     if (this.#busyMs < busyPart * windowMs * this.#threads.length) this.#endOne();
     this.#windowEndMs = now + windowMs;
@@ -165,6 +185,29 @@ export class SharedDeviceThreads {
     this.#threads.pop();
     void last.pool.close();
   }
+}
+
+/** The drive of a device's next task, if that is an append. */
+function driveOf({ tasks }: DeviceQueue): string | undefined {
+  return (tasks[0]?.argument as Partial<Append> | undefined)?.drive;
+}
+
+/** Runs one task, or several appends, in one trip to the thread. */
+function runIn(pool: ThreadPool, tasks: readonly Task[], isMoved: boolean): Promise<unknown> {
+  const { task, argument, resolve } = must(tasks[0], 'a task to run');
+  if (tasks.length === 1) {
+    const result = pool.run(task, { ...argument, isMoved });
+    resolve(result);
+    return result;
+  }
+  const appends = tasks.map((one) => one.argument as Append);
+  const groups = appends.map(({ setting, group }) => ({ ...group, path: setting.path }));
+  const all = { setting: argument.setting, groups, isMoved };
+  const outcomes = pool.run<Outcome<unknown>[]>('append-together', all);
+  for (const [at, one] of tasks.entries()) {
+    one.resolve(outcomes.then((each) => outcomeValue(must(each[at], 'an outcome each'), task)));
+  }
+  return outcomes;
 }
 
 /** One store's share of the threads. */
@@ -184,7 +227,12 @@ export class StoreDeviceThreads implements DeviceThreads {
     task: T,
     argument: DeviceTasks[T]['argument'],
   ): Promise<DeviceTasks[T]['result']> {
-    return this.#tasks.run(task, () => this.#push(task, argument));
+    const { setting } = argument;
+    const fresh = { setting, tasks: [], isRunning: false, thread: null };
+    const queue = this.#queues.getOrInsert(setting.path, fresh);
+    const push = (resolve: Task['resolve']) =>
+      this.#shared.push(queue, { task, argument, resolve });
+    return this.#tasks.run(task, () => new Promise(push) as Promise<DeviceTasks[T]['result']>);
   }
 
   /** Waits for the tasks of this store, and leaves none of its files open. */
@@ -193,20 +241,5 @@ export class StoreDeviceThreads implements DeviceThreads {
     await this.#tasks.close();
     await this.#shared.closeFiles(this.#queues.values());
     this.#left();
-  }
-
-  #push<T extends keyof DeviceTasks>(
-    task: T,
-    argument: DeviceTasks[T]['argument'],
-  ): Promise<DeviceTasks[T]['result']> {
-    const { setting } = argument;
-    const fresh = { setting, tasks: [], isRunning: false, thread: null };
-    const queue = this.#queues.get(setting.path) ?? fresh;
-    this.#queues.set(setting.path, queue);
-    return new Promise<DeviceTasks[T]['result']>((resolve, reject) => {
-      const run: Task = ({ pool }, isMoved) =>
-        pool.run<DeviceTasks[T]['result']>(task, { ...argument, isMoved }).then(resolve, reject);
-      this.#shared.push(queue, run);
-    });
   }
 }

@@ -345,6 +345,7 @@ export class Device {
     const queue = new AppendQueue({
       call,
       book,
+      isInside: this.path.startsWith(`${this.#deps.directory}/`),
       refusal: (kind) => (kind === 'copy' ? this.#copyRefusal() : this.#refusal()),
       appended: (group, volume, position) => this.#appended(group, volume, position),
       faulted: (fault) => this.faulted(fault),

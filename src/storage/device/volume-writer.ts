@@ -6,6 +6,7 @@ import {
   type FileSystem,
   readWhole,
   SystemError,
+  type VectorWrite,
   writeVectorWhole,
 } from '../../runtime/io/index.ts';
 import type { Kernel } from '../../runtime/kernel/index.ts';
@@ -71,15 +72,27 @@ export class VolumeWriter {
 
   /**
    * Durable when it returns. Throws the system's errors; then the group's state on disk is unknown.
+   * `begun`: the result of `writeTogether`, if it was given the group's `vectorOf`.
    */
-  append({ volume, position, memory, pieces }: WriteGroup): void {
+  append(group: WriteGroup, begun: number | Error = 0): void {
+    this.#write(group.volume, this.#place(group), group.position, begun);
+  }
+
+  vectorOf(group: WriteGroup): VectorWrite {
+    const { volumes, setting } = this.#deps;
+    const { handle } = volumes.use(volumePath(setting.path, group.volume), 'write', (one) => one);
+    return { handle, sources: this.#place(group), position: group.position };
+  }
+
+  /** Sets the volume in the fragments' headers, and returns the fragments. */
+  #place({ volume, memory, pieces }: WriteGroup): Uint8Array[] {
     const sources: Uint8Array[] = [];
     for (let i = 0; i < pieces.length; i += 2) {
       const offset = pieces[i] as number;
       placeFragment(this.#deps.kernel, memory, offset, volume);
       sources.push(memory.subarray(offset, offset + (pieces[i + 1] as number)));
     }
-    this.#write(volume, sources, position);
+    return sources;
   }
 
   /**
@@ -106,7 +119,7 @@ export class VolumeWriter {
       length += result.bytes.length;
     }
     if (length > 0) {
-      this.#write(to, [memory.subarray(0, length)], position);
+      this.#write(to, [memory.subarray(0, length)], position, 0);
       this.#readBack(to, memory.subarray(0, length), position);
       this.#verifyCopies(memory, position, copies);
     }
@@ -118,11 +131,12 @@ export class VolumeWriter {
     return this.#checkerOf(volume)(fragment).kind === 'ok';
   }
 
-  #write(volume: number, sources: readonly Uint8Array[], position: number): void {
+  #write(volume: number, sources: Uint8Array[], position: number, begun: number | Error): void {
     const { volumes, setting } = this.#deps;
     const path = volumePath(setting.path, volume);
     volumes.use(path, 'write', ({ handle, isDirect }) => {
-      writeVectorWhole(handle, sources, position);
+      if (typeof begun !== 'number') throw begun;
+      writeVectorWhole(handle, sources, position, begun);
       if (!isDirect) handle.sync();
       // A descriptor stays valid after an unlink, but writes to a removed file are lost.
       if (!handle.isNamed()) throw new SystemError('ENOENT', 'write', path);

@@ -5,7 +5,7 @@ import { limits } from '../../../src/runtime/config/index.ts';
 import { Coder, portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.ts';
 import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.ts';
 import { portableCoding } from '../../../src/runtime/kernel/portable-coding.ts';
-import { encodeStripes } from '../../../src/storage/blob/encode-stripes.ts';
+import { encodeStripe } from '../../../src/storage/blob/encode-stripes.ts';
 import { fragmentLength, slotBytes, strideOf } from '../../../src/storage/blob/stripe-layout.ts';
 import { TaskContext } from '../../../src/storage/blob/task-context.ts';
 import { decodeFragment, placeFragment } from '../../../src/storage/device/fragment.ts';
@@ -31,13 +31,13 @@ function encode(data: number, parity: number, length: number, dirt: number) {
     coding: portableCoding,
   });
   const { memory, byteLength } = slab;
-  const digests = encodeStripes(
+  const digests = encodeStripe(
+    { ...code, offset: page, blob: 77, stripe: 3, length },
     {
       slab: { id: 1, memory, byteLength },
       clusterId,
       nonce,
       blockBytes: limits.fragmentBlockBytes,
-      stripes: [{ ...code, offset: page, blob: 77, stripe: 3, length }],
     },
     setting,
   );

@@ -3,11 +3,19 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../src/runtime/base/index.ts';
 import { limits } from '../../../src/runtime/config/index.ts';
-import { Slab } from '../../../src/runtime/kernel/index.ts';
-import type { BlobCompute, BlobTasks } from '../../../src/storage/blob/blob-tasks.ts';
+import { loadCodingKernel, loadKernel, Slab } from '../../../src/runtime/kernel/index.ts';
+import {
+  type BlobCompute,
+  type BlobTasks,
+  inlineCompute,
+} from '../../../src/storage/blob/blob-tasks.ts';
 import type { EncodeArgument } from '../../../src/storage/blob/encode-stripes.ts';
 import { StripeEncoder } from '../../../src/storage/blob/stripe-encoder.ts';
-import { clusterId, settled } from './blob-fixture.ts';
+import { fillSlot, slotBytes } from '../../../src/storage/blob/stripe-layout.ts';
+import { TaskContext } from '../../../src/storage/blob/task-context.ts';
+import { asThemisError } from '../../../src/storage/blob/task-error.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { clusterId, randomValue, settled } from './blob-fixture.ts';
 
 interface Task {
   readonly argument: EncodeArgument;
@@ -22,10 +30,10 @@ function encoder(threads: number) {
     run<T extends keyof BlobTasks>(_task: T, given: BlobTasks[T]['argument']) {
       const argument = given as EncodeArgument;
       return new Promise<BlobTasks[T]['result']>((resolve, reject) => {
-        const digests = argument.stripes.flatMap(({ stripe, data, parity }) =>
-          Array.from({ length: data + parity }, (_, number) => stripe * 10 + number),
+        const digests = argument.stripes.map(({ stripe, data, parity }) =>
+          Uint32Array.from({ length: data + parity }, (_, number) => stripe * 10 + number),
         );
-        const result = Uint32Array.from(digests) as BlobTasks[T]['result'];
+        const result = digests as BlobTasks[T]['result'];
         tasks.push({ argument, answer: () => resolve(result), fail: reject });
       });
     },
@@ -36,10 +44,9 @@ function encoder(threads: number) {
   const done: (readonly [number, number[]])[] = [];
   const failed: (readonly [number, string])[] = [];
   const add = (stripe: number, data: number, parity: number, length = 10): void =>
-    encoder.add(
-      { blob: 1, stripe, data, parity, offset: 0, length },
+    void encoder.encode({ blob: 1, stripe, data, parity, offset: 0, length }).then(
       (digests) => done.push([stripe, [...digests]]),
-      ({ code }) => failed.push([stripe, code]),
+      (error) => failed.push([stripe, asThemisError(error, 'encoding').code]),
     );
   return { tasks, add, done, failed };
 }
@@ -78,6 +85,43 @@ test('a task that fails fails its stripes, and the line goes on', async () => {
   tasks[2]?.answer();
   await settled();
   assert.equal(done, [[4, [40]]]);
+});
+
+test('the event loop encodes short stripes that do not shrink, as a thread would', async () => {
+  const { kernel } = loadKernel({});
+  const deps = { fileSystem: new MemoryFileSystem(), kernel, coding: loadCodingKernel().kernel };
+  const code = { data: 4, parity: 2 };
+  const compresses = kernel.snappy !== undefined;
+  const encode = async (value: Uint8Array, loopDeps: typeof deps | null) => {
+    const slab = Slab.allocate(slotBytes(code, value.length));
+    fillSlot(slab.bytes, 0, code, value);
+    const thread = inlineCompute(new TaskContext(deps));
+    let trips = 0;
+    const run: BlobCompute['run'] = (task, argument) => {
+      trips += 1;
+      return thread.run(task, argument);
+    };
+    const common = {
+      slab: { ...slab, id: 1 },
+      clusterId,
+      nonce: new Uint8Array(8),
+      blockBytes: 65_536,
+    };
+    const encoder = new StripeEncoder({ threads: 1, run, loopDeps: () => loopDeps }, common);
+    const stripe = { ...code, blob: 1, stripe: 0, offset: 0, length: value.length, compresses };
+    return { words: await encoder.encode(stripe), bytes: Buffer.from(slab.bytes), trips };
+  };
+  for (const [value, trips] of [
+    [randomValue(70_000), 0],
+    [randomValue(limits.blobEncodeBytes), 0],
+    [randomValue(limits.blobEncodeBytes + 1), 1],
+    [Buffer.concat([randomValue(300_000), new Uint8Array(300_000)]), compresses ? 1 : 0],
+  ] as const) {
+    const [near, far] = [await encode(value, deps), await encode(value, null)];
+    assert.equal([near.trips, far.trips], [trips, 1]);
+    assert.equal(near.words, far.words.subarray(0, Math.max(6, near.words.length)));
+    assert.ok(near.bytes.equals(far.bytes));
+  }
 });
 
 test.run();

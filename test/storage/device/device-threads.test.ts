@@ -3,7 +3,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/runtime/base/index.ts';
 import { limits } from '../../../src/runtime/config/index.ts';
-import type { ThreadPool } from '../../../src/runtime/pool/index.ts';
+import { SystemError } from '../../../src/runtime/io/index.ts';
+import { failure, type ThreadPool } from '../../../src/runtime/pool/index.ts';
+import { faultOf } from '../../../src/storage/device/device-fault.ts';
+import type { Append } from '../../../src/storage/device/device-tasks.ts';
 import { SharedDeviceThreads } from '../../../src/storage/device/index.ts';
 import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 import { clusterId } from './device-fixture.ts';
@@ -25,10 +28,16 @@ function played() {
     return {
       queued: 0,
       run: (task, argument) => {
-        const { setting, isMoved } = argument as { setting: { path: string }; isMoved?: boolean };
-        const what = `${thread} ${task} ${setting.path}${isMoved ? ' moved' : ''}`;
+        const { setting, groups, isMoved } = argument as Append & { groups?: { path: string }[] };
+        const paths = (groups ?? [setting]).map(({ path }) => path);
+        const outcomes = paths.map((path) =>
+          path === '/bad'
+            ? failure(new SystemError('EIO', 'write', path))
+            : { kind: 'ok', value: path },
+        );
+        const what = `${thread} ${task} ${paths}${isMoved ? ' moved' : ''}`;
         return new Promise((resolve) => {
-          running.push({ what, answer: () => resolve(null as never) });
+          running.push({ what, answer: () => resolve(outcomes as never) });
         });
       },
       close: async () => {
@@ -99,9 +108,11 @@ test('drives that hang on all threads leave another one to the others', async ()
   const { threads, clock, running } = played();
   const store = threads.use(1);
   void store.run('probe', argumentFor('/a'));
+  await settled();
   running.pop()?.answer();
   await settled();
   for (const path of ['/a', '/b', '/c']) void store.run('probe', argumentFor(path));
+  await settled();
   clock.advance(limits.hungCallMs);
   assert.equal(running.map(({ what }) => what).slice(0, 2), ['0 probe /a', '1 probe /b moved']);
 });
@@ -125,6 +136,64 @@ test('threads come with a long run of writes, up to the most, and go when it is 
     await round(0);
   }
   assert.equal(heard.slice(3), ['end 2', 'end 1']);
+});
+
+const group = { volume: 1, position: 0, memory: new Uint8Array(), pieces: new Uint32Array() };
+
+test('appends to one drive share a task, and each has its own outcome', async () => {
+  const { threads, answerAll } = played();
+  const store = threads.use(6);
+  void store.run('probe', argumentFor('/busy'));
+  const drives = {
+    '/a': 'x',
+    '/bad': 'x',
+    '/other': 'y',
+    '/b': 'x',
+    '/busy': 'x',
+    '/own': undefined,
+  };
+  const [a, bad, , b] = Object.entries(drives).map(([path, drive]) =>
+    store
+      .run('append', { ...argumentFor(path), group, drive })
+      .catch((error) => faultOf(error).kind),
+  );
+  assert.equal(await answerAll(1), [
+    '0 probe /busy moved',
+    '0 append-together /a,/bad,/b,/busy moved',
+    '0 append /other moved',
+    '0 append /own moved',
+  ]);
+  assert.equal(await Promise.all([a, bad, b]), ['/a', 'broken', '/b']);
+});
+
+test('appends to a hung drive hold one thread, and other drives get another', async () => {
+  const { threads, clock, running, answerAll } = played();
+  const store = threads.use(1);
+  void store.run('probe', argumentFor('/a'));
+  await answerAll(1);
+  for (const path of ['/x1', '/x2', '/y1', '/y2']) {
+    void store.run('append', { ...argumentFor(path), group, drive: path[1] });
+  }
+  await settled();
+  clock.advance(limits.hungCallMs);
+  assert.equal(
+    running.map(({ what }) => what),
+    ['0 append-together /x1,/x2 moved', '1 append-together /y1,/y2 moved'],
+  );
+});
+
+test('occasional values on six slow drives soon wait for two syncs in a row', async () => {
+  const { threads, clock, answerAll } = played();
+  const store = threads.use(6);
+  let tookMs = 0;
+  for (let value = 0; value < 20; value++) {
+    for (const path of 'abcdef') void store.run('append', { ...argumentFor(path), group });
+    const beganMs = clock.monotonicMs();
+    await answerAll(20);
+    tookMs = clock.monotonicMs() - beganMs;
+    clock.advance(300);
+  }
+  assert.ok(tookMs <= 2 * 20, `${tookMs} ms`);
 });
 
 test('closing waits for the tasks of the store, and leaves none of its files open', async () => {

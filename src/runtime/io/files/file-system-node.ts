@@ -7,10 +7,20 @@
 
 import * as fs from 'node:fs';
 import { sep, toNamespacedPath } from 'node:path';
+import { getSystemErrorName } from 'node:util';
+import { codeOf } from '../../base/index.ts';
 import { isDeno } from '../deno.ts';
-import { SystemError } from '../system-error.ts';
+import { SystemError, type SystemErrorCode } from '../system-error.ts';
 import { unlessRefused } from '../system-failure.ts';
-import type { FileHandle, FileStat, FileSystem, Inode, OpenOptions, Space } from './file-system.ts';
+import type {
+  FileHandle,
+  FileStat,
+  FileSystem,
+  Inode,
+  OpenOptions,
+  Space,
+  VectorWrite,
+} from './file-system.ts';
 import { type QuotaCalls, withinQuotas } from './quota.ts';
 import { checkPosition, checkRange } from './transfer.ts';
 import { isWindows, type SparseCall, windowsFiles } from './windows-files.ts';
@@ -25,11 +35,19 @@ const copyingTypes: ReadonlySet<number> = new Set([0x9123683e, 0x2fc12fc1, 0xca4
 /** See FileHandle.allocate; only the addon has that call. */
 type AllocateCall = (descriptor: number, length: number) => boolean;
 
+/** See native/binding/file_writes.h. */
+export type WriteFilesCall = (
+  descriptors: number[],
+  positions: number[],
+  sources: VectorWrite['sources'][],
+) => number[];
+
 /** With `quotas`, the reported space is limited by the quotas that apply. */
 export function nodeFileSystem(
   quotas: QuotaCalls | null = null,
   allocate: AllocateCall = () => false,
   makeSparse?: SparseCall,
+  writeFiles?: WriteFilesCall,
 ): FileSystem {
   const files: FileSystem = {
     open: (path, options) => open(path, options, allocate),
@@ -44,6 +62,7 @@ export function nodeFileSystem(
     removeTree: (path) => removeTree(Buffer.from(toNamespacedPath(path))),
     syncDirectory,
     space: quotas === null ? space : (path) => withinQuotas(space(path), path, quotas),
+    writeTogether: writeFiles && ((writes) => NodeFileHandle.writeTogether(writes, writeFiles)),
   };
   return isWindows ? windowsFiles(files, makeSparse) : files;
 }
@@ -151,6 +170,18 @@ class NodeFileHandle implements FileHandle {
     this.#path = path;
     this.#allocate = allocate;
     this.#state = { kind: 'open', descriptor };
+  }
+
+  static writeTogether(writes: readonly VectorWrite[], call: WriteFilesCall): (number | Error)[] {
+    const handles = writes.map(({ handle }) => handle as NodeFileHandle);
+    const descriptors = handles.map((handle) => handle.#descriptor('write'));
+    const positions = writes.map(({ position }) => position);
+    const sources = writes.map((write) => write.sources);
+    return call(descriptors, positions, sources).map((errno, at) => {
+      if (errno >= 0) return errno;
+      const code = codeOf({ code: getSystemErrorName(errno), errno }) as SystemErrorCode;
+      return new SystemError(code, 'write', (handles[at] as NodeFileHandle).#path);
+    });
   }
 
   read(target: Uint8Array, targetOffset: number, length: number, position: number): number {

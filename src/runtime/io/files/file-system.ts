@@ -24,6 +24,17 @@ export interface FileSystem {
   space(path: string): Space;
   /** Follows symbolic links; null if the path is missing. File systems in memory have no inodes. */
   readonly inode?: ((path: string) => Inode | null) | undefined;
+  /**
+   * Runs `writeVector` on several files at the same time, so that their syncs overlap. Returns the
+   * count or the error of each write.
+   */
+  readonly writeTogether?: ((writes: readonly VectorWrite[]) => (number | Error)[]) | undefined;
+}
+
+export interface VectorWrite {
+  readonly handle: FileHandle;
+  readonly sources: readonly Uint8Array[];
+  readonly position: number;
 }
 
 export interface Inode {

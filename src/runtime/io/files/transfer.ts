@@ -32,7 +32,7 @@ export function writeWhole(
   let done = 0;
   while (done < length) {
     const count = file.write(source, done, length - done, position + done);
-    if (count === 0) throw noProgress(length - done, position + done);
+    if (count === 0) throw noProgress(position + done);
     done += count;
   }
 }
@@ -50,20 +50,17 @@ export function readDamaged(
   return unlessRefused(() => readWhole(file, target, length, position), 'EIO') === length;
 }
 
-/** Writes all sources in order. Throws THEMIS_IO when a write makes no progress. */
+/** Writes the sources after their first `done` bytes. Throws THEMIS_IO without progress. */
 export function writeVectorWhole(
   file: FileHandle,
   sources: readonly Uint8Array[],
   position: number,
+  done = 0,
 ): void {
-  let at = position;
-  for (let rest = sources; rest.length > 0;) {
+  let at = position + done;
+  for (let rest = behind(sources, done); rest.length > 0;) {
     const count = file.writeVector(rest, at);
-    if (count === 0)
-      throw noProgress(
-        rest.reduce((sum, part) => sum + part.length, 0),
-        at,
-      );
+    if (count === 0) throw noProgress(at);
     at += count;
     rest = behind(rest, count);
   }
@@ -97,11 +94,9 @@ function behind(vector: readonly Uint8Array[], count: number): Uint8Array[] {
   return rest;
 }
 
-function noProgress(length: number, position: number): ThemisError {
-  return new ThemisError(
-    'THEMIS_IO',
-    `A write of ${length} bytes at ${position} took none of them; check the disk and restart.`,
-  );
+function noProgress(position: number): ThemisError {
+  const message = `A write at ${position} took none of its bytes; check the disk and restart.`;
+  return new ThemisError('THEMIS_IO', message);
 }
 
 /** Returns a function that writes bytes after those of its previous call, from offset 0 on. */

@@ -178,7 +178,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     events,
     background,
     kernel: loadKernel({ force: kernel }),
-    ...blobDepsOf(options, compute, withLightOpen(devices, files, isInside)),
+    ...blobDepsOf(options, compute, withLightOpen(devices, files, isInside), files),
     blobClasses: () => import('./blob-classes.ts'),
     // A short program then starts no compute thread.
     surveyDelayMs: limits.auditDelayMs,
@@ -324,6 +324,7 @@ function blobDepsOf(
   { kernel, coder, computeThreads }: NodeBackendOptions,
   compute: ThreadPool,
   deviceThreads: DeviceThreads,
+  files: Parameters<typeof withLightOpen>[1],
 ): Pick<Backend, 'coding' | 'fragmentReads' | 'deviceThreads' | 'volumeBytes' | 'blobCompute'> {
   const names = { kernel, coder };
   let loaded: LoadedCodingKernel | null = null;
@@ -339,6 +340,8 @@ function blobDepsOf(
     volumeBytes: limits.volumeBytes,
     blobCompute: {
       threads: computeThreads,
+      loopDeps: () =>
+        coding().kernel.name.startsWith('addon/') ? { ...files, coding: coding().kernel } : null,
       run: async (task, argument, report) => {
         const urgency = deviceReads.has(task) ? 'device' : 'prompt';
         const reply = await compute.run<BlobReply<never>>(task, { names, argument }, urgency);
