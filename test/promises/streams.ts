@@ -1,5 +1,6 @@
 /** "Streams" of docs/learn/LARGE-VALUES.md. */
 import { Blob } from 'node:buffer';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
@@ -271,7 +272,40 @@ export const streams: Topic = {
     assert.is(await db.get(a), 'later');
   },
 
-  'more streams than run at once wait, and all are stored': async ({ db, prefix, range }) => {
+  'stalled uploads beyond their memory hold up no other, and go on later': async ({
+    db,
+    prefix,
+    keys: [a],
+  }) => {
+    // Together they exceed the 64 MiB that uploads share at most.
+    const [keys, bytes] = [numbered(prefix, 48), randomBytes(1.5 * MiB)];
+    const [resumed, stop] = [gate(), new AbortController()];
+    let stalls = 0;
+    async function* source(key: string) {
+      yield* [bytes.subarray(0, 100), bytes.subarray(100)];
+      stalls += 1;
+      await resumed.opened;
+      yield key;
+    }
+    // The last upload finds no memory left.
+    const written = [];
+    for (const [at, key] of keys.entries()) {
+      const signal = at === 0 || at === keys.length - 1 ? undefined : stop.signal;
+      written.push(outcome(db.putStream(key, source(key), { signal })));
+      if (at === keys.length - 2) await until('all others stall', () => stalls === at + 1);
+    }
+    await until('all stall', () => stalls === keys.length);
+    await db.putStream(a, Readable.from([bytes]));
+    assert.ok((await buffer(db.getStream(a))).equals(bytes));
+    stop.abort();
+    resumed.open();
+    assert.equal(await all(written), ['ok', ...keys.slice(2).map(() => 'THEMIS_ABORTED'), 'ok']);
+    for (const key of [keys[0], keys.at(-1)] as string[]) {
+      assert.ok((await buffer(db.getStream(key))).equals(Buffer.concat([bytes, Buffer.from(key)])));
+    }
+  },
+
+  'many streams at once are all stored': async ({ db, prefix, range }) => {
     const keys = numbered(prefix, 40);
     await all(keys.map((key) => db.putStream(key, chunks(key))));
     assert.equal(await db.values(range).all(), keys);

@@ -38,6 +38,7 @@ import { within } from '../../runtime/io/index.ts';
 import type { Kernel } from '../../runtime/kernel/index.ts';
 import { GivenUpCalls, type Measurements, type SloQuestion } from '../../runtime/slo/index.ts';
 import type { Counter, Gauge, MetricsArena, Scrape } from '../../runtime/telemetry/index.ts';
+import type { UploadDeps } from '../../storage/blob/index.ts';
 import type { StoreCursor } from '../../storage/state/index.ts';
 import {
   decodeRestore,
@@ -61,7 +62,7 @@ import { type NearReadsDeps, nearReads } from './near-reads.ts';
 import { NodeClock } from './node-clock.ts';
 import type { NodeFinder } from './node-finder.ts';
 
-export interface ClientStoreDeps extends Omit<ClusterAccessDeps, 'cluster' | 'lost'> {
+export interface ClientStoreDeps extends Omit<ClusterAccessDeps, 'cluster' | 'lost'>, UploadDeps {
   readonly view: ClusterTracker;
   /** Monotonic time at which the first description of `view` was requested. */
   readonly askedMs?: number;
@@ -167,6 +168,7 @@ export class ClientStore extends RoutedStore {
     const expiryClock = new NodeClock({ clock, timers, ask });
     super({
       kernel,
+      spool: deps.spool,
       clock,
       expiryClock,
       timers,

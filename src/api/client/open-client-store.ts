@@ -14,11 +14,13 @@ import {
   type Runtime,
   retrying,
   runTimers,
+  SpoolFile,
   systemNames,
   within,
 } from '../../runtime/io/index.ts';
 import { type Kernel, loadKernel } from '../../runtime/kernel/index.ts';
 import { MetricsArena } from '../../runtime/telemetry/index.ts';
+import type { UploadDeps } from '../../storage/blob/index.ts';
 import { ClientStore } from './client-store.ts';
 import { openChannels } from './cluster-access.ts';
 import { ClusterTracker } from './cluster-tracker.ts';
@@ -26,7 +28,7 @@ import type { ConnectOptions } from './connect-options.ts';
 import { checkLoopback, isSilence, NodeFinder } from './node-finder.ts';
 
 /** The clock, files and names that a client uses. */
-export interface ClientMachine extends ResolverDeps, Runtime {
+export interface ClientMachine extends ResolverDeps, Runtime, UploadDeps {
   readonly kernel: Kernel;
   /** Default: sockets of this machine. */
   readonly dial?: Dial;
@@ -39,6 +41,7 @@ export function thisMachine(): ClientMachine {
     files: nodeBackgroundFiles(),
     names: systemNames(),
     calls: nodeJsonCalls(),
+    spool: SpoolFile.create,
   };
 }
 

@@ -25,7 +25,7 @@ import { limits } from '../../runtime/config/index.ts';
 import type { Clock } from '../../runtime/io/index.ts';
 import type { Kernel } from '../../runtime/kernel/index.ts';
 import type { CallMeter } from '../../runtime/slo/index.ts';
-import { type ByteRange, namingKey } from '../../storage/blob/index.ts';
+import { type ByteRange, namingKey, type UploadDeps } from '../../storage/blob/index.ts';
 import {
   BlobReference,
   type EntryVisitor,
@@ -94,7 +94,7 @@ import { RoutedRepair } from './values/routed-repair.ts';
 import { RoutedValues, unnamedAt, wholeOf } from './values/routed-values.ts';
 import { RoutedChanges } from './watch/routed-changes.ts';
 
-export interface RoutedStoreDeps extends RouteDeps {
+export interface RoutedStoreDeps extends RouteDeps, UploadDeps {
   readonly kernel: Kernel;
   readonly clock: Clock;
   /** In a client: the clock of the nodes. */
@@ -186,7 +186,7 @@ export class RoutedStore implements DataStore {
     }, timers);
     this.#recentCommits = new RecentCommits(clock);
     const leaderOf = (key: Uint8Array) => this.routeTo(this.shardOf(key)).leader;
-    this.#values = new RoutedValues(leaderOf, (manifest) => this.#cuts.mover?.copyOf(manifest));
+    this.#values = new RoutedValues(leaderOf, (value) => this.#cuts.mover?.copyOf(value), deps);
     this.#writer = this.#createWriter();
     this.order = this.#writer.order;
     const readDeadlines = new ReadDeadlines({
@@ -479,6 +479,7 @@ export class RoutedStore implements DataStore {
       writeIfSplit: (all) =>
         this.#fitsSession(all) ? null : this.#writeAcross(all, this.#batches.called()),
       blobs: this.#values,
+      spool: this.#deps.spool,
       timers: this.#deps.timers,
       expiryClock: this.#deps.expiryClock ?? this.#deps.clock,
       inlineBytesMax: this.#inlineBytesMax(),

@@ -104,9 +104,9 @@ export const sharedResources = {
   leaseWaiters: { what: 'requests for one lease', ...within(limits.leaseWaitersMax), code },
   writtenStreams: {
     what: 'large values being written',
-    ...within(limits.blobStreamsMax, 8),
+    ...above(limits.writtenStreamsMax),
     code,
-    waitingMax: limits.blobStreamsWaitingMax,
+    waitingMax: limits.writtenStreamsMax,
   },
   readStreams: { what: 'large values being read', ...above(limits.openResourcesMax), code },
   /** Stripes in memory. A paused reader gives them up: see striped-value.ts. */

@@ -96,10 +96,12 @@ export const blobBytesMax = 256 * GiB;
 export const manifestBytesMax = 8 * MiB;
 /** Stripes in flight for one reader or writer of a stream. */
 export const blobStreamStripes = 3;
-/** Streams that may be written at once; each buffers up to one stripe. */
-export const blobStreamsMax = 32;
-/** Streams that may wait until another one ends; each holds up to `inlineBytesMax` and a chunk. */
-export const blobStreamsWaitingMax = 4_096;
+/** Memory of a process for the unwritten bytes of uploads; further bytes wait in temporary files. */
+export const uploadMemoryBytes = shareOfMemory(1 / 32, { least: 16 * MiB, most: 64 * MiB });
+/** Bytes that an upload reads back from its temporary file at once, unless they go to the slab. */
+export const uploadPieceBytes = 64 * KiB;
+/** Large values that a node receives at once, and that each client may have waiting beyond those. */
+export const writtenStreamsMax = 4_096;
 /**
  * Closing a store waits for earlier writes, but gives up on a stream or a log that makes no
  * progress for this long.

@@ -94,12 +94,9 @@ export class BlobStore {
     return this.#writes.write(this.#deps.redundancyOf(key), value, isStable);
   }
 
-  /**
-   * Starts a value of unknown length, once fewer than `blobStreamsMax` streams run. Errors: those
-   * of `write`, THEMIS_OVERLOADED, and THEMIS_ABORTED if the signal fires during the wait.
-   */
-  openWriteStream(key: Uint8Array, signal?: AbortSignal): Promise<BlobWriteStream> {
-    return this.#writes.openStream(this.#deps.redundancyOf(key), signal);
+  /** Starts a value of unknown length. Errors: those of `write`. */
+  openWriteStream(key: Uint8Array): Promise<BlobWriteStream> {
+    return this.#writes.openStream(this.#deps.redundancyOf(key));
   }
 
   /**

@@ -1,37 +1,28 @@
 /**
- * Writes a value in chunks at constant memory: a full stripe is copied to the slab as soon as there
- * is room. `write` resolves when its chunk is buffered, which gives backpressure.
+ * Writes a value in chunks at constant memory. It holds one stripe, which goes to the slab when it
+ * is full and there is room. `write` waits for that, which gives backpressure.
  */
-import { ThemisError, Waiters } from '../../runtime/base/index.ts';
+import { Deferred, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import type { BlobDraft, BlobWriter, PartSource } from './blob-writer.ts';
-import { abortedStream } from './stream-limiter.ts';
-
-type WriteStreamState =
-  | { readonly kind: 'open' }
-  | { readonly kind: 'finished' }
-  | { readonly kind: 'failed'; readonly error: ThemisError };
+import { UploadBuffer, type UploadDeps } from './upload-buffer.ts';
 
 export class BlobWriteStream implements PartSource {
   readonly #writer: BlobWriter;
-  readonly #lengthMax: number;
-  readonly #gathered: Uint8Array;
-  #filled = 0;
-  #length = 0;
-  #state: WriteStreamState = { kind: 'open' };
-  /** True from `next` until `copy`. */
-  #isTaken = false;
-  /** A `write` that waits for room in the buffer. */
-  readonly #room = new Waiters();
+  readonly #stripe: UploadBuffer;
+  /** Bytes that the value may still grow by. */
+  #room: number;
+  /** Set once the stream has finished or failed. */
+  #refusal: ThemisError | null = null;
+  #next: ReturnType<PartSource['next']> = 'wait';
+  #copied = new Deferred();
 
   /** `begin` creates the writer; a failure of its draft fails the stream. */
-  constructor(begin: (source: PartSource) => BlobWriter, lengthMax: number) {
+  constructor(begin: (source: PartSource) => BlobWriter, lengthMax: number, deps: UploadDeps) {
     this.#writer = begin(this);
-    this.#lengthMax = lengthMax;
-    this.#gathered = new Uint8Array(this.#writer.stripeBytes);
-    this.#writer.draft.promise.catch((error: ThemisError) => {
-      this.#state = { kind: 'failed', error };
-      this.#room.wake();
-    });
+    this.#room = lengthMax;
+    this.#stripe = new UploadBuffer(deps, this.#writer.stripeBytes);
+    this.#writer.draft.promise.catch((error: ThemisError) => this.#fail(error));
   }
 
   /**
@@ -39,72 +30,77 @@ export class BlobWriteStream implements PartSource {
    * (THEMIS_DEVICES_TOO_FEW, ...), THEMIS_VALUE_TOO_LARGE, and THEMIS_CLOSED after `finish`.
    */
   async write(chunk: Uint8Array): Promise<void> {
-    this.#checkOpen();
-    if (this.#length + chunk.length > this.#lengthMax) {
-      const message = `The value is longer than ${this.#lengthMax} bytes. Split it.`;
-      const error = new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
-      this.#end(error);
-      throw error;
+    if (chunk.length > this.#room) {
+      const message = `The value is longer than ${limits.blobBytesMax} bytes. Split it.`;
+      this.#fail(new ThemisError('THEMIS_VALUE_TOO_LARGE', message));
     }
-    this.#length += chunk.length;
+    this.#checkOpen();
+    this.#room -= chunk.length;
+    const { stripeBytes } = this.#writer;
     for (let at = 0; at < chunk.length;) {
-      if (this.#filled === this.#gathered.length) {
-        await this.#room.wait();
-        this.#checkOpen();
-      }
-      const count = Math.min(this.#gathered.length - this.#filled, chunk.length - at);
-      this.#gathered.set(chunk.subarray(at, at + count), this.#filled);
-      this.#filled += count;
-      at += count;
-      if (this.#filled === this.#gathered.length) this.#writer.pull();
+      const piece = chunk.subarray(at, at + stripeBytes - this.#stripe.bytes);
+      at += piece.length;
+      await this.#stripe.append(piece).catch((error: ThemisError) => this.#fail(error));
+      if (this.#refusal === null && this.#stripe.bytes === stripeBytes) await this.#flush();
+      this.#checkOpen();
     }
   }
 
   /** Ends the value; resolves when it is durable. Errors: those of `write`. */
   async finish(): Promise<BlobDraft> {
     this.#checkOpen();
-    this.#state = { kind: 'finished' };
+    this.#refusal = new ThemisError('THEMIS_CLOSED', 'The stream of a value was finished before.');
+    if (this.#stripe.bytes > 0) await this.#flush();
+    this.#stripe.close();
+    this.#next = 'end';
     this.#writer.pull();
     return this.#writer.draft.promise;
   }
 
   /** Like `finish`, but drops an incomplete last stripe. */
   cut(): Promise<BlobDraft> {
-    if (this.#filled < this.#gathered.length) this.#filled = 0;
+    this.#stripe.clear();
     return this.finish();
   }
 
   /** Deletes the value, unless it is already durable. */
   abort(): void {
-    this.#end(abortedStream());
+    this.#fail(abortedStream());
   }
 
   next(): number | 'wait' | 'end' {
-    if (this.#isTaken) return 'wait';
-    const isLast = this.#state.kind === 'finished';
-    if (this.#filled === 0) return isLast ? 'end' : 'wait';
-    if (this.#filled < this.#gathered.length && !isLast) return 'wait';
-    this.#isTaken = true;
-    return this.#filled;
+    const next = this.#next;
+    this.#next = 'wait';
+    return next;
   }
 
-  copy(fill: (part: Uint8Array) => void): void {
-    fill(this.#gathered.subarray(0, this.#filled));
-    this.#isTaken = false;
-    this.#filled = 0;
-    this.#room.wake();
+  async copy(fill: (part: Uint8Array) => void): Promise<void> {
+    fill(await this.#stripe.read());
+    this.#stripe.clear();
+    this.#copied.resolve();
   }
 
-  /** Fails the stream synchronously; the draft rejects only in a later microtask. */
-  #end(error: ThemisError): void {
-    if (this.#state.kind === 'open') this.#state = { kind: 'failed', error };
+  /** Resolves when the stripe is in the slab, or the stream has failed. */
+  #flush(): Promise<void> {
+    this.#copied = new Deferred();
+    this.#next = this.#stripe.bytes;
+    this.#writer.pull();
+    return this.#copied.promise;
+  }
+
+  #fail(error: ThemisError): void {
+    this.#refusal ??= error;
+    this.#stripe.close();
+    this.#copied.resolve();
     this.#writer.fail(error);
   }
 
   #checkOpen(): void {
-    if (this.#state.kind === 'failed') throw this.#state.error;
-    if (this.#state.kind === 'finished') {
-      throw new ThemisError('THEMIS_CLOSED', 'The stream of a value was finished before.');
-    }
+    if (this.#refusal !== null) throw this.#refusal;
   }
+}
+
+export function abortedStream(signal?: AbortSignal): ThemisError {
+  const message = 'The stream of a value was aborted; nothing of it is kept.';
+  return new ThemisError('THEMIS_ABORTED', message, signal?.reason);
 }

@@ -1,6 +1,6 @@
 /**
  * All running writes of values: they share a slab, which the first one allocates, and a timer that
- * detects slow devices. Callers bound the number of waiting values; streams queue here.
+ * detects slow devices. Callers bound the number of waiting values.
  */
 
 import { assert, harmless, malformed, must, ThemisError } from '../../runtime/base/index.ts';
@@ -20,13 +20,14 @@ import { DeviceChoice } from './device-choice.ts';
 import { checkBlobLength, type Manifest } from './manifest.ts';
 import type { DurableCode } from './redundancy.ts';
 import { SharedSlab } from './shared-slab.ts';
-import { StreamLimiter } from './stream-limiter.ts';
 import { StripeEncoder } from './stripe-encoder.ts';
 import { fullStripeBytes, layoutOf } from './stripe-layout.ts';
 import { tooFewDevices } from './stripe-write.ts';
+import type { UploadDeps } from './upload-buffer.ts';
 
 export interface WritesDeps
-  extends Pick<WriterDeps, 'devices' | 'kernel' | 'compresses' | 'incomplete'> {
+  extends Pick<WriterDeps, 'devices' | 'kernel' | 'compresses' | 'incomplete'>,
+    UploadDeps {
   readonly compute: BlobCompute;
   readonly timers: Timers;
   readonly random: RandomStream;
@@ -50,12 +51,11 @@ export class BlobWrites implements WriterListener {
   readonly #deps: WritesDeps;
   readonly #choice: DeviceChoice;
   #resources: WriteResources | null = null;
-  #starting: Promise<WriteResources> | null = null;
+  #starting: Promise<void> | null = null;
   /** Writers with pending work. */
   readonly #active = new Set<BlobWriter>();
   /** Durable values that wait for the result of their commit. */
   readonly #unsettled = new Map<number, BlobWriter>();
-  readonly #streams = new StreamLimiter();
   #ticker: TimerHandle | null = null;
   #isClosed = false;
   #onIdle: (() => void) | null = null;
@@ -82,22 +82,20 @@ export class BlobWrites implements WriterListener {
   async write(code: DurableCode, value: Uint8Array, isStable: boolean): Promise<BlobDraft> {
     this.#checkOpen();
     checkBlobLength(layoutOf(code, value.length));
+    if (this.#resources === null) {
+      const own = isStable ? value : new Uint8Array(value);
+      await this.#start();
+      return this.write(code, own, true);
+    }
     const source = new ValueSource(value, fullStripeBytes(code));
-    if (this.#resources === null && !isStable) source.keep();
-    const resources = this.#resources ?? (await this.#start());
-    this.#checkDevices(code);
-    const writer = this.#begin(code, source, resources);
+    const writer = this.#begin(code, source);
     writer.pull();
     if (!isStable) source.keep();
     return writer.draft.promise;
   }
 
   /** `begun`: the manifest of whole stripes that the stream continues. */
-  async openStream(
-    code: DurableCode,
-    signal?: AbortSignal,
-    begun?: Manifest,
-  ): Promise<BlobWriteStream> {
+  async openStream(code: DurableCode, begun?: Manifest): Promise<BlobWriteStream> {
     this.#checkOpen();
     if (begun !== undefined && begun.length % begun.stripeBytes !== 0) {
       throw malformed('A value that ends within a stripe is finished, and cannot be continued.');
@@ -107,22 +105,9 @@ export class BlobWrites implements WriterListener {
         'This node has no addon, and cannot continue a compressed value. Write it again.';
       throw new ThemisError('THEMIS_KERNEL_UNAVAILABLE', message);
     }
-    await this.#streams.enter(signal);
-    const release = (): void => this.#streams.leave();
-    try {
-      const resources = this.#resources ?? (await this.#start());
-      this.#checkOpen();
-      this.#checkDevices(code);
-      const begin = (source: PartSource): BlobWriter => {
-        const writer = this.#begin(code, source, resources, begun);
-        writer.draft.promise.then(release, release);
-        return writer;
-      };
-      return new BlobWriteStream(begin, limits.blobBytesMax - (begun?.length ?? 0));
-    } catch (error) {
-      release();
-      throw error;
-    }
+    if (this.#resources === null) await this.#start();
+    const begin = (source: PartSource) => this.#begin(code, source, begun);
+    return new BlobWriteStream(begin, limits.blobBytesMax - (begun?.length ?? 0), this.#deps);
   }
 
   settle(blob: number, outcome: 'committed' | 'abandoned'): void {
@@ -140,7 +125,6 @@ export class BlobWrites implements WriterListener {
       'THEMIS_CLOSED',
       'The store was closed before the value was kept.',
     );
-    this.#streams.close(closed);
     for (const writer of [...this.#active]) writer.fail(closed);
     if (this.#active.size > 0) {
       await new Promise<void>((resolve) => {
@@ -163,8 +147,13 @@ export class BlobWrites implements WriterListener {
     if (this.#active.size === 0) this.#onIdle?.();
   }
 
-  #begin(code: DurableCode, source: PartSource, resources: WriteResources, begun?: Manifest) {
-    const { names, writerDeps } = resources;
+  #begin(code: DurableCode, source: PartSource, begun?: Manifest): BlobWriter {
+    this.#checkOpen();
+    // Fails before encoding if too few devices are usable. Each stripe checks again.
+    const least = code.data + code.spare;
+    const usable = this.#choice.usable(least).length;
+    if (usable < least) throw tooFewDevices(code, usable, this.#choice);
+    const { names, writerDeps } = must(this.#resources, 'the first write has started them');
     const writer = new BlobWriter(begun ?? names.next(), code, source, writerDeps, this);
     this.#active.add(writer);
     this.#ticker ??= this.#deps.timers.every(tickMs, () => this.#tick());
@@ -179,20 +168,17 @@ export class BlobWrites implements WriterListener {
     for (const writer of [...this.#active]) writer.tick(writeTicksMax);
   }
 
-  async #start(): Promise<WriteResources> {
+  #start(): Promise<void> {
     this.#starting ??= this.#deps.names().then(
       (names) => {
         this.#resources = { names, writerDeps: this.#allocate(names.nonce) };
-        return this.#resources;
       },
       (error: unknown) => {
         this.#starting = null;
         throw error;
       },
     );
-    const resources = await this.#starting;
-    this.#checkOpen();
-    return resources;
+    return this.#starting;
   }
 
   #allocate(nonce: Uint8Array): WriterDeps {
@@ -206,13 +192,6 @@ export class BlobWrites implements WriterListener {
   #checkOpen(): void {
     if (this.#isClosed) throw closedError();
   }
-
-  /** Fails early, before encoding, if too few devices are usable. Each stripe checks again. */
-  #checkDevices(code: DurableCode): void {
-    const least = code.data + code.spare;
-    const usable = this.#choice.usable(least).length;
-    if (usable < least) throw tooFewDevices(code, usable, this.#choice);
-  }
 }
 
 export function closedError(): ThemisError {
@@ -224,38 +203,24 @@ export function closedError(): ThemisError {
  * `keep` copies the rest, so that the caller may reuse its buffer.
  */
 class ValueSource implements PartSource {
-  readonly #length: number;
   readonly #partBytes: number;
-  /** Null after `keep`. */
-  #value: Uint8Array | null;
-  /** Copies of the parts from `#at` on; each is released when taken. */
-  #kept: Uint8Array[] = [];
-  #at = 0;
+  #rest: Uint8Array;
 
   constructor(value: Uint8Array, partBytes: number) {
-    this.#value = value;
-    this.#length = value.length;
+    this.#rest = value;
     this.#partBytes = partBytes;
   }
 
   next(): number | 'end' {
-    if (this.#at >= this.#length) return 'end';
-    return Math.min(this.#partBytes, this.#length - this.#at);
+    return this.#rest.length === 0 ? 'end' : Math.min(this.#partBytes, this.#rest.length);
   }
 
   copy(fill: (part: Uint8Array) => void): void {
-    const from = this.#at;
-    this.#at = Math.min(from + this.#partBytes, this.#length);
-    fill(this.#value?.subarray(from, this.#at) ?? must(this.#kept.shift(), 'a part is kept'));
+    fill(this.#rest.subarray(0, this.#partBytes));
+    this.#rest = this.#rest.subarray(this.#partBytes);
   }
 
-  /** Copies the parts that were not taken yet. */
   keep(): void {
-    const value = this.#value;
-    if (value === null) return;
-    for (let from = this.#at; from < value.length; from += this.#partBytes) {
-      this.#kept.push(new Uint8Array(value.subarray(from, from + this.#partBytes)));
-    }
-    this.#value = null;
+    this.#rest = new Uint8Array(this.#rest);
   }
 }

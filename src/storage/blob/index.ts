@@ -34,7 +34,7 @@ export {
   isBlobMessage,
   runBlobTask,
 } from './blob-tasks.ts';
-export type { BlobWriteStream } from './blob-write-stream.ts';
+export { abortedStream, type BlobWriteStream } from './blob-write-stream.ts';
 export type { BlobDraft } from './blob-writer.ts';
 export { BlobWrites } from './blob-writes.ts';
 export { DeviceRepair } from './device-repair.ts';
@@ -80,7 +80,6 @@ export {
 } from './shard-health-report.ts';
 export { ShardRepair } from './shard-repair.ts';
 export { SharedSlab } from './shared-slab.ts';
-export { abortedStream } from './stream-limiter.ts';
 export {
   deviceBytes,
   fragmentLength,
@@ -94,3 +93,4 @@ export {
 } from './stripe-layout.ts';
 export { TaskContext } from './task-context.ts';
 export { asThemisError } from './task-error.ts';
+export { UploadBuffer, type UploadDeps } from './upload-buffer.ts';

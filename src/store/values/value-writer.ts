@@ -20,6 +20,8 @@ import {
   type BlobDraft,
   type BlobWriteStream,
   namingWrittenKey,
+  UploadBuffer,
+  type UploadDeps,
 } from '../../storage/blob/index.ts';
 import { blobOf, isClearRecord, isVersionFloor } from '../../storage/state/index.ts';
 import { type FencedStore, type RemoteClock, RestoreFences } from '../contract/index.ts';
@@ -56,7 +58,7 @@ export interface BlobSink {
   /** The value's bytes may change as soon as the call has returned, unless they are stable. */
   write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<WrittenValue>;
   /** Absent in a replica: routers take the streams of a cluster. */
-  openWriteStream?(key: Uint8Array, signal?: AbortSignal): Promise<ValueStream>;
+  openWriteStream?(key: Uint8Array): Promise<ValueStream>;
   settle(draft: BlobDraft, outcome: 'committed' | 'abandoned'): void;
   /** Lets a write name a value that another node may have staged; throws if it is gone. */
   keep?(manifest: Uint8Array): Promise<void>;
@@ -78,7 +80,9 @@ export interface WriteSink {
   allProposed(): Promise<void>;
 }
 
-export interface ValueWriterDeps extends Pick<OrderedWritesDeps, 'timers' | 'writeIfSplit'> {
+export interface ValueWriterDeps
+  extends Pick<OrderedWritesDeps, 'timers' | 'writeIfSplit'>,
+    UploadDeps {
   readonly committer: WriteSink;
   readonly blobs: BlobSink;
   readonly expiryClock: Pick<RemoteClock, 'wallMs'> & Partial<RemoteClock>;
@@ -264,35 +268,35 @@ export class ValueWriter {
     throw failed.reason;
   }
 
-  /** Reads a stream to its end: into memory as long as it may be small, then to the devices. */
+  /** Reads a stream to its end: into a buffer as long as it may be small, then to the devices. */
   async #readStream(key: Uint8Array, source: StreamSource): Promise<WrittenValue> {
     const { blobs, inlineBytesMax, rejected } = this.#deps;
-    const head: Uint8Array[] = [];
-    let headBytes = 0;
-    let stream: ValueStream | null = null;
+    const head = new UploadBuffer(this.#deps, inlineBytesMax);
+    let stream = null as ValueStream | null;
     const { signal } = source;
     const abort = (): void => stream?.abort();
     signal?.addEventListener('abort', abort);
     this.#sources.add(source);
-    try {
-      for (let chunk = await source.next(); chunk !== null; chunk = await source.next()) {
-        if (stream !== null) {
-          await stream.write(chunk);
-          continue;
-        }
-        head.push(Uint8Array.from(chunk));
-        headBytes += chunk.length;
-        if (headBytes <= inlineBytesMax) continue;
-        stream = await must(blobs.openWriteStream?.(key, signal), 'this store takes streams');
-        for (const early of head.splice(0)) await stream.write(early);
+    // A function of its own, so that a stalled stream does not keep its last chunk alive.
+    const take = async (chunk: Uint8Array | null): Promise<boolean> => {
+      if (chunk === null) return false;
+      if (stream === null && head.bytes + chunk.length > inlineBytesMax) {
+        stream = await must(blobs.openWriteStream?.(key), 'this store takes streams');
+        await head.moveTo(stream);
       }
-      return stream === null ? { inline: Buffer.concat(head) } : await stream.finish();
+      await (stream?.write(chunk) ?? head.append(chunk));
+      return true;
+    };
+    try {
+      while (await source.next().then(take));
+      return stream === null ? { inline: Buffer.from(await head.read()) } : await stream.finish();
     } catch (error) {
       source.cancel();
       stream?.abort();
       rejected(error);
       throw signal?.aborted ? error : namingWrittenKey(key, error);
     } finally {
+      head.close();
       signal?.removeEventListener('abort', abort);
       this.#sources.delete(source);
     }
@@ -381,12 +385,12 @@ function mayBeWritten(code: ErrorCode): boolean {
  */
 export async function orInline(
   staged: Promise<BlobDraft>,
-  inline: () => Uint8Array | null,
+  inline: () => Promise<Uint8Array> | Uint8Array | null,
 ): Promise<WrittenValue> {
   try {
     return await staged;
   } catch (error) {
-    const bytes = isThemisError(error, 'THEMIS_DEVICES_TOO_FEW') ? inline() : null;
+    const bytes = isThemisError(error, 'THEMIS_DEVICES_TOO_FEW') ? await inline() : null;
     if (bytes === null) throw error;
     return { inline: bytes };
   }

@@ -9,7 +9,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../../src/index.ts';
 import { codeOf, MiB } from '../../../src/runtime/base/index.ts';
-import { limits } from '../../../src/runtime/config/index.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../promises/trial.ts';
 
@@ -148,9 +147,9 @@ test('an upload that is refused can still fail later, when its client goes away'
   assert.ok(upload.destroyed);
 });
 
-test('a stream that never ends is given up by its signal, also while it waits', async () => {
+test('a stream that never ends is given up by its signal', async () => {
   const reason = new Error('too slow');
-  const many = limits.blobStreamsMax + 3;
+  const many = 35;
   const controllers = Array.from({ length: many }, () => new AbortController());
   const sources = controllers.map(() => endless());
   const written = sources.map((source, i) => {
@@ -160,7 +159,6 @@ test('a stream that never ends is given up by its signal, also while it waits', 
       (error) => error,
     );
   });
-  // The last ones wait for a turn: their signals end them, and not those that are being written.
   for (const controller of controllers.toReversed()) controller.abort(reason);
   for (const [i, one] of written.entries()) {
     const error = await one;

@@ -60,8 +60,8 @@ test('a stream takes no more than a few stripes while devices do not answer', as
     })(),
   );
   await settled();
-  // What is under way, and one stripe that is being gathered.
-  assert.is(taken * MiB, (limits.blobStreamStripes + 1) * limits.blobStripeBytes);
+  // What is under way, and one stripe whose last chunk waits for room.
+  assert.is((taken + 1) * MiB, (limits.blobStreamStripes + 1) * limits.blobStripeBytes);
   for (let round = 0; writing.value === null && round < 20; round++) {
     for (let device = 0; device < 3; device++) devices.answerHeld(device);
     await settled();
@@ -118,38 +118,13 @@ test('closing the store ends its streams', async () => {
   assert.is(await codeOfFailure(stream.write(new Uint8Array(1))), 'THEMIS_CLOSED');
 });
 
-test('more streams than may be written at once wait for their turn, in order', async () => {
+test('stalled streams hold up no other', async () => {
   const { store } = fixture({ code, devices: 3 });
-  const streams = [];
-  for (let i = 0; i < limits.blobStreamsMax; i++) streams.push(await store.openWriteStream(key));
-  const next = [1, 2, 3].map(() => watched(store.openWriteStream(key)));
-  await settled();
-  assert.equal(
-    next.map(({ value }) => value !== null),
-    [false, false, false],
-  );
-  await streams[0]?.finish();
-  await settled();
-  assert.equal(
-    next.map(({ value }) => value !== null),
-    [true, false, false],
-  );
-  streams[1]?.abort();
-  await settled();
-  assert.ok(next[1]?.value !== null);
+  for (let i = 0; i < 1_000; i++) await (await store.openWriteStream(key)).write(Uint8Array.of(1));
+  const quick = await store.openWriteStream(key);
+  await quick.write(Uint8Array.of(2, 3));
+  assert.equal([...(await store.read((await quick.finish()).manifest))], [2, 3]);
   await store.close();
-  await settled();
-  assert.is((next[2]?.error as { code?: string } | null)?.code, 'THEMIS_CLOSED');
-});
-
-test('too many waiting streams are refused', async () => {
-  const { store } = fixture({ code, devices: 3 });
-  const most = limits.blobStreamsMax + limits.blobStreamsWaitingMax;
-  const streams = Array.from({ length: most }, () => codeOfFailure(store.openWriteStream(key)));
-  assert.is(await codeOfFailure(store.openWriteStream(key)), 'THEMIS_OVERLOADED');
-  await store.close();
-  const closed = (await Promise.all(streams)).filter((code) => code === 'THEMIS_CLOSED');
-  assert.is(closed.length, most);
 });
 
 test.run();

@@ -35,7 +35,7 @@ export interface ClusterStoreDeps {
   readonly options: ValidatedOptions;
   readonly backend: Pick<
     Backend,
-    'clock' | 'timers' | 'keepAlive' | 'kernel' | 'events' | 'background'
+    'spool' | 'clock' | 'timers' | 'keepAlive' | 'kernel' | 'events' | 'background'
   >;
   readonly cluster: Cluster;
   /** Hexadecimal. */
@@ -75,6 +75,7 @@ export class ClusterStore extends RoutedStore {
       sagaMeter: meters.sagas,
       conflicted: meters.transactions.percolator.conflicted,
       inlineBytesMax: deps.options.inlineBytesMax,
+      spool: backend.spool,
     });
     this.cluster = cluster;
     this.archive = deps.archive;

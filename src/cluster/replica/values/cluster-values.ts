@@ -139,6 +139,7 @@ export class ClusterValues implements ValueService, ServedValues {
     this.#writes = new BlobWrites({
       devices,
       compute: backend.blobCompute,
+      spool: backend.spool,
       kernel,
       timers: backend.timers,
       random,
@@ -176,7 +177,7 @@ export class ClusterValues implements ValueService, ServedValues {
     const own = codeOfCluster(this.#shape, redundancyOfKey(options, key));
     const before = begun === undefined ? undefined : this.#decode(begun);
     const code = before === undefined ? own : codeOfBegun(before, own);
-    const stream = await this.#writes.openStream(code, undefined, before);
+    const stream = await this.#writes.openStream(code, before);
     try {
       for await (const chunk of chunks) await stream.write(chunk);
       const { blob, manifest } = await (chunks.isCut === true ? stream.cut() : stream.finish());

@@ -4,7 +4,7 @@
  */
 import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
-import type { BlobDraft, ByteRange } from '../../../storage/blob/index.ts';
+import type { BlobDraft, ByteRange, UploadDeps } from '../../../storage/blob/index.ts';
 import { namingWrittenKey } from '../../../storage/blob/index.ts';
 import { blobOf } from '../../../storage/state/index.ts';
 import type { ShardService, ValueChunks } from '../../../store/contract/index.ts';
@@ -26,10 +26,16 @@ type CopyOf = (manifest: Uint8Array) => Buffer | undefined;
 export class RoutedValues implements BlobSink {
   readonly #leaderOf: (key: Uint8Array) => ShardLeader;
   readonly #copyOf: CopyOf;
+  readonly #spool: UploadDeps['spool'];
   /** By value: the node that has staged it, until its write is settled. */
   readonly #staged = new Map<number, ShardService>();
 
-  constructor(leaderOf: (key: Uint8Array) => ShardLeader, copyOf: CopyOf) {
+  constructor(
+    leaderOf: (key: Uint8Array) => ShardLeader,
+    copyOf: CopyOf,
+    { spool }: UploadDeps = {},
+  ) {
+    this.#spool = spool;
     this.#copyOf = copyOf;
     this.#leaderOf = leaderOf;
   }
@@ -44,6 +50,7 @@ export class RoutedValues implements BlobSink {
   async openWriteStream(key: Uint8Array): Promise<ValueStream> {
     const leader = this.#leaderOf(key);
     return new SentStream({
+      spool: this.#spool,
       stage: (chunks, begun) => {
         const work = (service: ShardService) => this.#stage(service, key, chunks, begun);
         return leader.callToEnd(work, () => chunks.bytes);

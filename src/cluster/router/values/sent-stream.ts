@@ -5,10 +5,15 @@
 
 import { assert, harmless, ThemisError, Waiters } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
-import { type BlobDraft, lengthOf } from '../../../storage/blob/index.ts';
+import {
+  type BlobDraft,
+  lengthOf,
+  UploadBuffer,
+  type UploadDeps,
+} from '../../../storage/blob/index.ts';
 import { orInline, type ValueStream, type WrittenValue } from '../../../store/values/index.ts';
 
-export interface SentStreamDeps {
+export interface SentStreamDeps extends UploadDeps {
   /** Writes a part at the leader, with retries. `begun`: the manifest of the earlier parts. */
   readonly stage: (chunks: SentChunks, begun: Uint8Array | undefined) => Promise<BlobDraft>;
   readonly abandon: (draft: BlobDraft) => void;
@@ -19,11 +24,12 @@ export class SentStream implements ValueStream {
   readonly #deps: SentStreamDeps;
   /** The staged parts, without the part in flight. */
   #begun: BlobDraft | null = null;
-  #chunks = new SentChunks();
+  #chunks: SentChunks;
   #staged: Promise<BlobDraft>;
 
   constructor(deps: SentStreamDeps) {
     this.#deps = deps;
+    this.#chunks = new SentChunks(deps);
     this.#staged = this.#stage();
   }
 
@@ -40,11 +46,13 @@ export class SentStream implements ValueStream {
   finish(): Promise<WrittenValue> {
     const chunks = this.#chunks;
     chunks.end('whole');
-    return orInline(this.#staged, () => (this.#begun === null ? chunks.bytesFrom(0) : null));
+    const inline = () => (this.#begun === null && chunks.isWhole ? chunks.held.read() : null);
+    return orInline(this.#staged, inline).finally(() => chunks.held.close());
   }
 
   abort(): void {
     this.#chunks.end('aborted');
+    this.#chunks.held.close();
     if (this.#begun !== null) this.#deps.abandon(this.#begun);
     this.#begun = null;
   }
@@ -56,9 +64,11 @@ export class SentStream implements ValueStream {
     part.end('cut');
     const begun = await this.#staged;
     this.#begun = begun;
-    this.#chunks = new SentChunks();
+    this.#chunks = new SentChunks(this.#deps);
     this.#staged = this.#stage();
-    await this.#send(part.bytesFrom(lengthOf(begun.manifest) - before));
+    await part.held
+      .moveTo(this, lengthOf(begun.manifest) - before)
+      .finally(() => part.held.close());
   }
 
   #stage(): Promise<BlobDraft> {
@@ -79,17 +89,25 @@ export class SentStream implements ValueStream {
  * Invariants: chunks are only appended; only the newest reader advances.
  */
 export class SentChunks implements AsyncIterable<Uint8Array> {
-  readonly #chunks: Uint8Array[] = [];
-  #bytes = 0;
+  readonly held: UploadBuffer;
   #end: 'open' | 'whole' | 'cut' | 'aborted' = 'open';
   /** The number of the newest reader. Earlier readers belong to lost nodes, and fail. */
   #reader = 0;
-  /** Chunks that the newest reader has taken. */
+  /** Bytes that the newest reader has taken. */
   #taken = 0;
   readonly #changes = new Waiters();
 
+  constructor(deps: UploadDeps) {
+    this.held = new UploadBuffer(deps, limits.valueBytesMax);
+  }
+
   get bytes(): number {
-    return this.#bytes;
+    return this.held.bytes;
+  }
+
+  /** False again after an abort, which drops the bytes. */
+  get isWhole(): boolean {
+    return this.#end === 'whole';
   }
 
   /** See ValueChunks. */
@@ -97,18 +115,12 @@ export class SentChunks implements AsyncIterable<Uint8Array> {
     return this.#end === 'cut';
   }
 
-  /** The bytes from `start` on. */
-  bytesFrom(start: number): Buffer {
-    return start === this.#bytes ? Buffer.alloc(0) : Buffer.concat(this.#chunks).subarray(start);
-  }
-
   /** Copies the bytes. Resolves when the reader has taken the chunks before them. */
   async add(bytes: Uint8Array): Promise<void> {
-    if (bytes.length === 0) return;
-    this.#chunks.push(Uint8Array.from(bytes));
-    this.#bytes += bytes.length;
+    if (this.#end === 'aborted') return;
+    const before = this.bytes;
+    await this.held.append(bytes);
     this.#changes.wake();
-    const before = this.#chunks.length - 1;
     while (this.#taken < before && this.#end === 'open') await this.#changes.wait();
   }
 
@@ -122,12 +134,13 @@ export class SentChunks implements AsyncIterable<Uint8Array> {
     const reader = ++this.#reader;
     this.#taken = 0;
     while (reader === this.#reader) {
-      const chunk = this.#chunks[this.#taken];
       if (this.#end === 'aborted') {
         throw new ThemisError('THEMIS_ABORTED', 'The value was cut off; nothing was replaced.');
       }
-      if (chunk !== undefined) {
-        this.#taken += 1;
+      if (this.#taken < this.bytes) {
+        const chunk = await this.held.read(this.#taken, limits.uploadPieceBytes);
+        if (reader !== this.#reader) break;
+        this.#taken += chunk.length;
         this.#changes.wake();
         yield chunk;
       } else if (this.#end !== 'open') return;

@@ -1,6 +1,8 @@
 /** Bytes that wait in a temporary file. It has no name, so a killed process leaves nothing. */
-import { type FileHandle, open } from 'node:fs/promises';
-import { makeScratchFolder, removeFolder } from './folder-copy.ts';
+import { type FileHandle, mkdtemp, open } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { SystemError } from '../system-error.ts';
+import { removeFolder } from './folder-copy.ts';
 
 export class SpoolFile {
   readonly #handle: FileHandle;
@@ -10,9 +12,9 @@ export class SpoolFile {
     this.#handle = handle;
   }
 
-  /** `store` as in `makeScratchFolder`. */
-  static async create(store: string): Promise<SpoolFile> {
-    const folder = await makeScratchFolder(store);
+  /** On the drive of `store`, in its folder `lock`; without one, in the system's temporary folder. */
+  static async create(store?: string): Promise<SpoolFile> {
+    const folder = await mkdtemp(`${store === undefined ? tmpdir() : `${store}/lock`}/themis-`);
     return new SpoolFile(await open(`${folder}/spool`, 'w+').finally(() => removeFolder(folder)));
   }
 
@@ -29,6 +31,13 @@ export class SpoolFile {
   async *read(): AsyncGenerator<Uint8Array> {
     if (this.#bytes === 0) return;
     yield* this.#handle.createReadStream({ start: 0, end: this.#bytes - 1, autoClose: false });
+  }
+
+  async readAt(position: number, length: number): Promise<Uint8Array> {
+    const target = Buffer.allocUnsafeSlow(length);
+    const { bytesRead } = await this.#handle.read(target, 0, length, position);
+    if (bytesRead < length) throw new SystemError('EIO', 'read', 'spool');
+    return target;
   }
 
   close(): Promise<void> {

@@ -18,6 +18,7 @@ import {
   nodeRuntime,
   nodeTimers,
   readSample,
+  SpoolFile,
   setImmediate,
   systemRandom,
 } from '../../../runtime/io/index.ts';
@@ -179,6 +180,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     background,
     kernel: loadKernel({ force: kernel }),
     ...blobDepsOf(options, compute, withLightOpen(devices, files, isInside), files),
+    spool: () => SpoolFile.create(dataFolder),
     blobClasses: () => import('./blob-classes.ts'),
     // A short program then starts no compute thread.
     surveyDelayMs: limits.auditDelayMs,

@@ -22,7 +22,7 @@ import type {
   LoadedKernel,
 } from '../../../runtime/kernel/index.ts';
 import type { MetricsArena } from '../../../runtime/telemetry/index.ts';
-import type { BlobCompute } from '../../../storage/blob/index.ts';
+import type { BlobCompute, UploadDeps } from '../../../storage/blob/index.ts';
 import type { DeviceThreads } from '../../../storage/device/index.ts';
 import type { KeyValueStore, LiveSnapshots, StateControl } from '../../../storage/state/index.ts';
 import type { Log } from '../../../storage/wal/index.ts';
@@ -34,7 +34,7 @@ import type { EventLoopDelay } from './event-loop-delay.ts';
 
 export type BlobClasses = typeof import('./blob-classes.ts');
 
-export interface Backend extends Runtime {
+export interface Backend extends Runtime, UploadDeps {
   readonly fileSystem: FileSystem;
   /** Times the calls of the store or node to its disks. */
   readonly disk: DiskMeter;

@@ -218,9 +218,9 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     return blobs.write(ownKey, ownValue, true);
   }
 
-  async openWriteStream(key: Uint8Array, signal?: AbortSignal): Promise<BlobWriteStream> {
+  async openWriteStream(key: Uint8Array): Promise<BlobWriteStream> {
     const { blobs } = await this.#open();
-    return blobs.openWriteStream(key, signal);
+    return blobs.openWriteStream(key);
   }
 
   settle(draft: BlobDraft, outcome: 'committed' | 'abandoned'): void {
@@ -387,6 +387,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       disk: backend.disk,
       kernel: backend.kernel.kernel,
       compute: backend.blobCompute,
+      spool: backend.spool,
       coding: backend.coding().kernel,
       reads: backend.fragmentReads(state.setting.identity.clusterId),
       random: random.stream('blobs'),

@@ -166,8 +166,8 @@ export class Store {
     });
     this.committer = committer;
     this.expiries = expiries;
-    const [{ timers, expiryClock }, rejected] = [backend, metrics.countFailure];
-    const writing = { committer, blobs, timers, expiryClock, inlineBytesMax, rejected };
+    const [{ timers, expiryClock, spool }, rejected] = [backend, metrics.countFailure];
+    const writing = { committer, blobs, timers, expiryClock, spool, inlineBytesMax, rejected };
     this.writer = new ValueWriter(writing);
     this.reader = createReader(deps, committer);
     const { pending } = committer;

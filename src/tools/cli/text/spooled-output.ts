@@ -35,7 +35,9 @@ export class SpooledOutput {
     }
     this.#sending = this.#send(data);
     if (!(await this.#stalls())) return;
-    const file = await SpoolFile.create(this.#options.folder).catch(harmless('the write waits'));
+    const file = await SpoolFile.create()
+      .catch(() => SpoolFile.create(this.#options.folder))
+      .catch(harmless('the write waits'));
     if (file) this.#file = file;
     else await this.#sending;
   }
