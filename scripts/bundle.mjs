@@ -13,7 +13,7 @@ import { build } from 'rolldown';
 import { writeConsolePage } from './console-page.mjs';
 import { folder, programs, threads } from './entries.mjs';
 import { writeEntryFiles } from './entry-files.mjs';
-import { externalPackages, lateModules, lateStringWidth } from './plugins.mjs';
+import { externalPackages, lateImports, lateModules, lateStringWidth } from './plugins.mjs';
 import { writeThirdParty } from './third-party.mjs';
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -30,6 +30,7 @@ function hasSideEffects(id, isExternal) {
 /** A chunk has the files whose paths begin so, and what they import. */
 const chunkRoots = {
   base: [
+    'scripts/late-import.mjs',
     'src/runtime/base',
     'src/runtime/config',
     'src/runtime/io/time',
@@ -45,7 +46,7 @@ async function bundle(input, output) {
   const result = await build({
     input,
     preserveEntrySignatures: 'strict',
-    plugins: [lateStringWidth, lateModules, externalPackages(Object.keys(manifest.dependencies))],
+    plugins: [lateStringWidth, lateImports, lateModules, externalPackages(Object.keys(manifest.dependencies))],
     platform: 'node',
     // Only a checkout has it.
     external: ['benchmark'],

@@ -11,6 +11,22 @@ export const lateStringWidth = {
   },
 };
 
+const lateImport = /(?<!typeof )\bimport\('[^']+'\)/g;
+const notLoadedImport = `import { throwNotLoaded } from ${JSON.stringify(resolve('scripts/late-import.mjs'))};`;
+
+/** A chunk that loads after the package's files have gone fails with an error of Themis. */
+export const lateImports = {
+  name: 'late-imports',
+  transform: {
+    filter: { id: /(?<!\.d)\.ts$/, code: "import('" },
+    handler: (code) => ({
+      code: code.replace(lateImport, '$&.catch(throwNotLoaded)') + notLoadedImport,
+      // No line moves.
+      map: null,
+    }),
+  },
+};
+
 const lateRequire = /^let (\w+) = (require\("(?:piscina|node:(?:crypto|net|fs\/promises))"\));$/gm;
 
 /**
