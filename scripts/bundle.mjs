@@ -46,7 +46,12 @@ async function bundle(input, output) {
   const result = await build({
     input,
     preserveEntrySignatures: 'strict',
-    plugins: [lateStringWidth, lateImports, lateModules, externalPackages(Object.keys(manifest.dependencies))],
+    plugins: [
+      lateStringWidth,
+      lateImports,
+      lateModules,
+      externalPackages(Object.keys(manifest.dependencies)),
+    ],
     platform: 'node',
     // Only a checkout has it.
     external: ['benchmark'],

@@ -15,6 +15,22 @@ export const collectionBugs: readonly PlantedBug[] = [
     expects: 'collections: an index is built beside a release that does not know it',
   },
   {
+    name: 'the opening of a collection leaves an interrupted clear',
+    file: 'src/modules/collection/clears.ts',
+    find: 'if (mark.listedMs === undefined) await finishClear(access, mark);',
+    replace: 'if (mark.listedMs === undefined) continue;',
+    test: 'test/modules/collection/passes.test.ts',
+    expects: 'a clear that fails in any commit',
+  },
+  {
+    name: 'the rest of a clear deletes a record that was written later',
+    file: 'src/modules/collection/clears.ts',
+    find: 'hasVersion(value, versions.get(nameOfKey(key)))',
+    replace: 'true',
+    test: 'test/modules/collection/passes.test.ts',
+    expects: 'a clear that fails in any commit',
+  },
+  {
     name: 'a first write does not store its types',
     file: 'src/modules/collection/writes.ts',
     find: 'typed = withTypesOfWrite(',

@@ -14,7 +14,8 @@ export interface Job {
     | 'records'
     | 'migrations'
     | 'jobs'
-    | 'clear';
+    | 'clear'
+    | 'clear of records';
   readonly name: string;
   readonly keys: readonly string[];
 }
@@ -32,6 +33,15 @@ if (work === 'clear') {
   await db.put(later, 'v');
   while (await db.has(first)) await new Promise(setImmediate);
   process.kill(process.pid, 'SIGKILL');
+}
+if (work === 'clear of records') {
+  const items = await db.collection(name, { key: ['id'], indexes: { byCode: ['code'] } });
+  // A listener runs between two steps, so the kill does not depend on speed.
+  db.on('write', (operations) => {
+    if (operations.some(({ type }: { type: string }) => type === 'del'))
+      process.kill(process.pid, 'SIGKILL');
+  });
+  await items.clear({ gte: [10] });
 }
 if (work === 'long calls') {
   const folder = temporaryFolder();

@@ -60,6 +60,30 @@ export const durability: Topic = {
     },
   ),
 
+  'the clear of a collection is finished after a kill, and keeps later writes': marked(
+    { forms: lasting, isAlone: true },
+    async (trial) => {
+      const options = { key: ['id'], indexes: { byCode: ['code'] } } as const;
+      const earlier = await trial.db.collection(trial.prefix, options);
+      await earlier.putMany(times(1_500, (id) => ({ id, code: id })));
+      const { db } = await runChild(trial, 'clear of records', 1);
+      const left = await db.count({ prefix: `!$${trial.prefix}!` });
+      assert.ok(left > 10 && left < 1_500, `the kill has left ${left} records`);
+      // Only a handle that has outlived the child can write before the clear is finished.
+      const writer = trial.site.isExclusive ? await db.collection(trial.prefix, options) : earlier;
+      await writer.putMany([10, 1_499].map((id) => ({ id, code: id })));
+      const items = await db.collection(trial.prefix, options);
+      const ids = [...times(11, (id) => id), 1_499];
+      for (const sorted of [items, items.by('byCode')])
+        assert.equal(await Array.fromAsync(sorted.values(), ({ id }) => id), ids);
+      assert.is(
+        await db.count({ prefix: `!$${trial.prefix}$` }),
+        ids.length,
+        'only entries remain',
+      );
+    },
+  ),
+
   'a program that never closes its store exits, and its write is kept': marked(
     { forms: lasting },
     async (trial) => {

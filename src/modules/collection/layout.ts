@@ -10,6 +10,8 @@
  *   !$c$i!   tuple of the fields, if unique  stamp, tuple of the key
  *   !$c$!i                                   the progress of a build, as JSON
  *   !$c$!$n                                  the progress of the migration to revision n, as JSON
+ *   !$c$!$clear$id                           the mark of a long clear, as JSON (clears.ts)
+ *   !$c$!$list$id$n                          CBOR: its list n of [key, stamp in hex, expiry]
  *
  * An index with `nulls` writes an empty field as the byte 00 if it sorts first, or else as FE. Such
  * an entry always ends with the key, so it never conflicts in a unique index. An index without
@@ -18,7 +20,7 @@
  * The stamp is 8 random bytes, new with each write: an entry and a record with one stamp are of one
  * commit, and have one expiry. `revision` and `oldest` (record-shape.ts) always take 16 bits.
  * A migration writes `oldest` with the CBOR header of a negative number, which marks its write for
- * watches.
+ * watches. Its stamp begins with half of the old stamp, by which a clear recognizes the record.
  */
 import { randomFillSync } from 'node:crypto';
 import { decodeTuple, encodeTuple, type NullOrder, quotedKey } from '../../api/level/index.ts';
@@ -158,6 +160,14 @@ export class CollectionLayout {
     return this.progressKey({ name: `$${revision}` });
   }
 
+  clearKey(id: string): Buffer {
+    return this.progressKey({ name: `$clear$${id}` });
+  }
+
+  listKey(id: string, at: number): Buffer {
+    return this.progressKey({ name: `$list$${id}$${at}` });
+  }
+
   /**
    * A record in the program's shape. Only a snapshot or a watch finds one that needs migrating.
    * Throws THEMIS_COLLECTION_CHANGED, THEMIS_RECORD_INVALID and LEVEL_DECODE_ERROR.
@@ -200,10 +210,11 @@ export class CollectionLayout {
   }
 
   /** A record as its migration writes it. Throws THEMIS_RECORD_INVALID. */
-  storedByMigration(given: unknown): StoredRecord {
+  storedByMigration(given: unknown, old: Buffer): StoredRecord {
     const stored = this.stored(given);
     assert(revisionOfRecord(stored.value) > 0, 'a migrated record has revisions');
     stored.value[stored.value.length - fromEnd.mark] = negative16Header;
+    old.copy(stored.value, header.length, header.length, header.length + stampBytes / 2);
     return stored;
   }
 
@@ -429,6 +440,12 @@ export function revisionsOfRecord(value: Buffer): Revisions {
 
 export function versionOfRecord(value: Buffer | undefined): string {
   return value === undefined ? 'absent' : value.toString('hex', header.length, recordStart);
+}
+
+/** Whether only migrations have written the record since it had this version. */
+export function hasVersion(value: Buffer, version: string | undefined): boolean {
+  const digits = migrationOfWrite(value) === undefined ? 2 * stampBytes : stampBytes;
+  return versionOfRecord(value).slice(0, digits) === version?.slice(0, digits);
 }
 
 /**

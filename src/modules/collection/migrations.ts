@@ -120,7 +120,7 @@ function failed(scanned: ScannedRecord, thrown: unknown): RecordOutcome {
 
 /** Throws THEMIS_RECORD_INVALID. */
 function migratedRecord(layout: CollectionLayout, key: Buffer, old: Buffer): StoredRecord {
-  const stored = layout.storedByMigration(layout.migratedIn(old, key));
+  const stored = layout.storedByMigration(layout.migratedIn(old, key), old);
   if (!stored.key.equals(key)) {
     const why = `has another key after migration ${layout.shape.revision}; keep the key.`;
     throw invalidRecord(why, layout.key);

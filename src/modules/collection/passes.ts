@@ -80,7 +80,7 @@ async function firstSteps(db: ByteDatabase, span: StoredSpan): Promise<ScannedRe
 }
 
 /** The span up to the key that is its last now; null if it has none. */
-export async function spanUpToLast(db: ByteDatabase, span: StoredSpan, options: SignalOptions) {
+async function spanUpToLast(db: ByteDatabase, span: StoredSpan, options: SignalOptions) {
   const fromEnd = { ...asBuffers, ...span, reverse: true, limit: 1 };
   const [last] = await abortable(options.signal, () => db.keys(fromEnd).all());
   return last === undefined ? null : { gte: span.gte, lt: spanAfter(span, last).gte };

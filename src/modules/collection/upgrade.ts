@@ -15,6 +15,7 @@ import { ofCluster, readExpiry } from '../../api/database/index.ts';
 import type { SignalOptions } from '../../api/level/index.ts';
 import { ThemisError, warnOnce } from '../../runtime/base/index.ts';
 import { unlessRejected } from '../../runtime/io/index.ts';
+import { finishClears } from './clears.ts';
 import {
   type ByteDatabase,
   type ByteTransaction,
@@ -115,6 +116,8 @@ export class CollectionUpgrade {
     const [db, layout, options] = [this.#db, this.#layout, this.#options];
     let { found, dropId } = await this.#find();
     let plan = planUpgrade(layout, found, options);
+    const access = { db, transact: this.#transact, layout };
+    if (found !== undefined) await unlessRejected(finishClears(access, options), ...refusals);
     if (found !== undefined && !options.keepsShape && !plan.addsComputed)
       await checkSample(db, layout, options);
     if (found !== undefined && !options.keepsShape) await this.#checkFormulas(found, plan);

@@ -123,4 +123,18 @@ for (const [trouble, { begin, end, cause }] of Object.entries(troubles)) {
   });
 }
 
+testUnix('code that loads late fails like a thread while the package is away', async () => {
+  const { begin, end, cause } = troubles['the package is moved away'];
+  const body = `const db = await open(folder);
+    ${begin};
+    const failure = { name: 'ThemisError', code: 'THEMIS_TASK_FAILED', message: ${cause} };
+    await assert.rejects(db.collection('c', { key: ['id'] }), failure);
+    await assert.rejects(db.dropCollection('c'), failure);
+    await assert.rejects(open(folder + '-replicas', { replicas: 3 }), failure);
+    ${end};
+    await (await db.collection('c', { key: ['id'] })).put({ id: 1 });
+    await db.close()`;
+  run(await closedStore({}, 'value'), {}, body);
+});
+
 test.run();

@@ -104,6 +104,64 @@ test('a clear does not follow the records that are appended during it', async ()
   assert.is(await items.clear(), 10_001);
 });
 
+/** Aborts a clear of 1,500 records in its commit `last`, and returns the collection. */
+async function abortedClear(db: Themis, last: number) {
+  const items = await db.collection('items', { key, indexes: byId });
+  await items.putMany(times(1_500, (id) => ({ id, count: 0 })));
+  const stop = new AbortController();
+  let commits = 0;
+  db.on('write', () => ++commits === last && stop.abort());
+  await items.clear({ signal: stop.signal }).then(
+    () => assert.unreachable('the clear has ended'),
+    (error) => assert.ok(stop.signal.aborted, error),
+  );
+  return items;
+}
+
+test('a clear that fails in any commit deletes all or nothing, and no later write', async () => {
+  // Two lists, the mark, and the deletion of each list.
+  for (const [at, left] of [1_500, 1_500, 1, 1, 1].entries()) {
+    await using db = await openMemory();
+    await (await abortedClear(db, at + 1)).put({ id: 1_499, count: 7 });
+    const items = await db.collection('items', { key, indexes: byId });
+    const counts = [await items.count(), await items.by('byId').count()];
+    assert.equal([counts, await items.get([1_499])], [[left, left], { id: 1_499, count: 7 }]);
+  }
+});
+
+test('the lists of a clear that never began to delete are discarded after an hour', async () => {
+  await using db = await openMemory();
+  await abortedClear(db, 1);
+  const keysAfterOpening = async () => {
+    assert.is(await (await db.collection('items', { key })).count(), 1_500);
+    return await db.count({ prefix: '!$items$!' });
+  };
+  assert.is(await keysAfterOpening(), 2);
+  const { now } = Date;
+  Date.now = () => now() + 3_700_000;
+  assert.is(await keysAfterOpening().finally(() => (Date.now = now)), 0);
+});
+
+test('a clear deletes the records that are migrated after it has listed them', async () => {
+  await using db = await openMemory();
+  const items = await db.collection('items', { key, indexes: byId });
+  await items.putMany(times(1_500, (id) => ({ id, count: 0 })));
+  let steps = 0;
+  const migrate = () => db.collection('items', { key, migrations: { 1: raise } });
+  interrupt(db, () => ++steps === 2 && asAnother(migrate));
+  await items.clear();
+  assert.equal(await db.keys({ gte: '!$items!', lt: '!$items%' }).all(), []);
+});
+
+test('a clear counts the records that an opening deletes for it', async () => {
+  await using db = await openMemory();
+  const items = await db.collection('items', { key });
+  await items.putMany(times(1_500, (id) => ({ id })));
+  let steps = 0;
+  interrupt(db, () => ++steps === 5 && asAnother(() => db.collection('items', { key })));
+  assert.equal([await items.clear(), await db.count({ gte: '!$items!' })], [1_500, 0]);
+});
+
 test('a clear shows its deletes to hooks and listeners', async () => {
   await using db = await openMemory();
   const items = await db.collection('items', { key, indexes: byId });
