@@ -118,6 +118,7 @@ const chartValues =
 
 /** Options and methods of Kubernetes, Next.js, prom-client, lmdb and the recipes. */
 const foreignNames = [
+  'allowBuilds',
   'allowVolumeExpansion',
   'resetMs',
   'serverExternalPackages',
