@@ -125,6 +125,10 @@ export const blobAddonMs = 100;
 export const addonVolumesMax = 256;
 /** Bytes that one read copies on the event loop, in about 0.3 ms. */
 export const loopReadBytes = 1.25 * MiB;
+/** Longest chunk of a download from devices. */
+export const downloadChunkBytesMax = 1 * MiB;
+/** Memory for the chunks of a store's downloads, beyond two blocks for each. */
+export const downloadPoolBytes = 48 * MiB;
 /** Attempts to read a value whose fragments keep moving, before it counts as lost. */
 export const blobReadAttempts = 4;
 /** Index entries that garbage collection examines in one tick. */

@@ -1,8 +1,8 @@
-/** Streams a value in verified chunks at constant memory, a few stripes ahead of the consumer. */
-import { assert, harmless, must } from '../../runtime/base/index.ts';
+/** Streams a value in verified chunks within memory that all downloads share. */
+import { harmless } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import type { Manifest } from './manifest.ts';
-import { type StripeRange, stripeRanges } from './stripe-layout.ts';
+import { frameBytes, type StripeRange, stripeRanges } from './stripe-layout.ts';
 
 export interface ByteRange {
   /** Inclusive; the default is 0. */
@@ -11,31 +11,48 @@ export interface ByteRange {
   readonly end?: number | undefined;
 }
 
-export function clamped({ length }: Manifest, { start = 0, end = length }: ByteRange) {
-  assert(start >= 0 && end >= 0, 'ranges were checked at the edge');
-  return { start: Math.min(start, end, length), end: Math.min(end, length) };
-}
-
 /** The parts of a range, one for each stripe. */
 export function partsOfRange(manifest: Manifest, wanted: ByteRange): StripeRange[] {
-  const { start, end } = clamped(manifest, wanted);
-  return stripeRanges(manifest, start, end);
+  const end = Math.min(wanted.end ?? Infinity, manifest.length);
+  return stripeRanges(manifest, Math.min(wanted.start ?? 0, end), end);
 }
 
-/** Yields one chunk for each range. Throws as `read`. */
+/** A download holds a chunk at its consumer, one in its stream's buffer, and one that it reads. */
+const heldChunks = 3;
+
+/**
+ * Yields the parts in chunks that double up to `downloadChunkBytesMax`. While the pool is empty, it
+ * reads single blocks and none ahead, so that it never waits for another download. Without a pool,
+ * each part is a chunk. Throws as `read`.
+ */
 export async function* readInChunks(
-  ranges: readonly StripeRange[],
+  parts: readonly StripeRange[],
   read: (range: StripeRange) => Promise<Buffer>,
+  pool?: { freeBytes: number },
 ): AsyncGenerator<Buffer, void, undefined> {
-  const ahead: Promise<Buffer>[] = [];
-  for (let next = 0; next < ranges.length || ahead.length > 0;) {
-    while (next < ranges.length && ahead.length < limits.blobStreamStripes) {
-      const range = must(ranges[next], 'the range is one of them');
-      const chunk = read(range);
-      chunk.catch(harmless('it is awaited below, in order'));
-      ahead.push(chunk);
-      next += 1;
+  let lentBytes = 0;
+  let bytes = pool === undefined ? Infinity : limits.fragmentBlockBytes;
+  let previous: Promise<Buffer> | undefined;
+  try {
+    for (const { stripe, from, to: end } of parts) {
+      for (let at = from; at < end;) {
+        const wanted = Math.min(Math.max(2 * bytes, frameBytes), limits.downloadChunkBytesMax);
+        if (pool !== undefined && heldChunks * wanted <= pool.freeBytes + lentBytes) {
+          pool.freeBytes += lentBytes - heldChunks * wanted;
+          [bytes, lentBytes] = [wanted, heldChunks * wanted];
+        }
+        const to = Math.min(end, at - (at % bytes) + bytes);
+        const chunk = read({ stripe, from: at, to });
+        chunk.catch(harmless('it is awaited below, in order'));
+        if (previous !== undefined) yield await previous;
+        // The first chunk is read alone: many readers want no more.
+        previous = bytes > frameBytes ? chunk : undefined;
+        if (previous === undefined) yield await chunk;
+        at = to;
+      }
     }
-    yield await must(ahead.shift(), 'something was asked for');
+    if (previous !== undefined) yield await previous;
+  } finally {
+    if (pool !== undefined) pool.freeBytes += lentBytes;
   }
 }

@@ -21,7 +21,7 @@ import type { Manifest } from './manifest.ts';
 import { type Piece, planPiece } from './piece-plan.ts';
 import { readPieces } from './read-pieces.ts';
 import { ReadAttempts, type TriageDeps } from './read-triage.ts';
-import { type StripeRange, stripeRanges } from './stripe-layout.ts';
+import { bytesOf, type StripeRange, stripeRanges } from './stripe-layout.ts';
 import { TaskBatcher } from './task-batcher.ts';
 import { TaskContext, type TaskDeps } from './task-context.ts';
 import { type ThreadReadDeps, ThreadReads } from './thread-reads.ts';
@@ -171,7 +171,7 @@ export class BlobReader {
 
 /** A buffer for adjacent ranges, and the part of it for each. */
 function allocate(ranges: readonly StripeRange[]) {
-  const bytes = ranges.reduce((sum, { from, to }) => sum + to - from, 0);
+  const bytes = bytesOf(ranges);
   if (bytes > limits.blobReadBytesMax) {
     const message =
       `${bytes} bytes are too many to read in one piece (${limits.blobReadBytesMax}); ` +

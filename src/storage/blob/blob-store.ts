@@ -11,6 +11,7 @@
 import { assert } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import type { FragmentName } from '../device/index.ts';
+import { costOfCopy, type LargeValueCache } from '../state/index.ts';
 import { startGeneration } from './blob-generation.ts';
 import { type BlobExtent, BlobPins } from './blob-pins.ts';
 import type { BlobDevices } from './blob-ports.ts';
@@ -22,13 +23,14 @@ import { BlobWrites, closedError, type WritesDeps } from './blob-writes.ts';
 import { decodeManifest, type Manifest } from './manifest.ts';
 import type { DurableCode } from './redundancy.ts';
 import { type SizedExtent, sizedExtent } from './replaced-values.ts';
-import type { StripeRange } from './stripe-layout.ts';
+import { bytesOf, type StripeRange } from './stripe-layout.ts';
 
 /** `memoryBytes` must hold two of the largest stripes. */
 export interface BlobStoreDeps
   extends Omit<ReaderDeps, 'devices' | 'damaged'>,
     Omit<WritesDeps, 'names' | 'incomplete'> {
   readonly devices: BlobDevices;
+  readonly cache?: LargeValueCache;
   readonly redundancyOf: (key: Uint8Array) => DurableCode;
   /**
    * The highest blob that the state or the log names; 0 for none. Called before the first write.
@@ -50,6 +52,7 @@ export class BlobStore {
   readonly #deps: BlobStoreDeps;
   readonly #writes: BlobWrites;
   readonly #reader: BlobReader;
+  readonly #downloads = { freeBytes: limits.downloadPoolBytes };
   /** Blobs below it are of earlier generations. */
   #firstBlob = Number.POSITIVE_INFINITY;
   #isClosed = false;
@@ -69,6 +72,7 @@ export class BlobStore {
     });
     this.#reader = new BlobReader({ ...deps, damaged });
     this.pins = new BlobPins(({ blob, stripes, width }) => {
+      deps.cache?.delete(blob);
       deps.devices.forgetBlob(blob, stripes, width);
     });
   }
@@ -125,7 +129,7 @@ export class BlobStore {
   }
 
   /**
-   * Yields a range of a value in chunks of up to a stripe, and pins the blob until the iteration
+   * Yields a range of a value in chunks, and pins the blob until the iteration
    * ends. Errors: those of `read`, without its limit on the length.
    */
   async *readStream(
@@ -137,7 +141,7 @@ export class BlobStore {
     this.pins.pin(decoded.blob);
     try {
       const read = (stripe: StripeRange) => this.#readPinned(decoded, [stripe]);
-      yield* readInChunks(partsOfRange(decoded, range), read);
+      yield* readInChunks(partsOfRange(decoded, range), read, this.#downloads);
     } finally {
       this.pins.unpin(decoded.blob);
     }
@@ -183,14 +187,26 @@ export class BlobStore {
     if (this.#isClosed) return;
     this.#isClosed = true;
     await Promise.all([this.#reader.close(), this.#writes.close()]);
+    this.#deps.cache?.resize(0);
   }
 
   async #readPinned(manifest: Manifest, ranges: readonly StripeRange[]): Promise<Buffer> {
     this.#checkOpen();
-    const { blob } = manifest;
+    const [{ blob }, { cache }, { budget }] = [manifest, this.#deps, this.#reader];
+    const bytes = bytesOf(ranges);
+    const cached = budget.isOverdrawn ? undefined : cache?.get(blob);
+    if (cached !== undefined && ranges[0] !== undefined) {
+      const start = ranges[0].stripe * manifest.stripeBytes + ranges[0].from;
+      const copy = Buffer.allocUnsafeSlow(bytes);
+      copy.set(cached.subarray(start, start + bytes));
+      return budget.spend(costOfCopy(bytes), copy);
+    }
     this.pins.pin(blob);
     try {
-      return await this.#reader.read(manifest, ranges);
+      const value = await this.#reader.read(manifest, ranges);
+      // While it is pinned, so that its deletion follows.
+      if (bytes === manifest.length && bytes <= limits.loopReadBytes) cache?.offer(blob, value);
+      return value;
     } finally {
       this.pins.unpin(blob);
     }

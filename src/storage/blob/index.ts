@@ -14,7 +14,7 @@
  *   manifest, never from the fragment alone.
  * - The main thread copies a value once into a slab and once out of one, and never waits for a disk
  *   or for coding (except in readSync). One message to a thread carries many stripes.
- * - Memory is bounded by the slabs, a few stripes for each stream, and the callers' buffers.
+ * - Memory is bounded by the slabs, the pools of streams, and the callers' buffers.
  *
  * May import: base, config, io, telemetry, kernel, pool, device, state.
  */

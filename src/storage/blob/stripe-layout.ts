@@ -169,6 +169,10 @@ export function stripeRanges(layout: BlobLayout, start: number, end: number): St
   return ranges;
 }
 
+export function bytesOf(ranges: readonly StripeRange[]): number {
+  return ranges.reduce((sum, { from, to }) => sum + to - from, 0);
+}
+
 /**
  * The data fragments that hold a part of a stripe, widened to whole blocks, since only those can be
  * verified. The ranges are adjacent in the padded stripe.

@@ -1,11 +1,13 @@
 /**
  * The caches of one state, in one budget. With the addon, most of it holds the blocks of tables.
  * Hot keys may be scattered over far more blocks than fit, so a part holds single values.
+ * Large values take up to a quarter, as they need it.
  */
 import { assert, KiB, MiB } from '../../../runtime/base/index.ts';
 import type { CacheCalls } from '../../../runtime/kernel/index.ts';
 import type { LoopReader } from '../kv/loop-reader.ts';
 import { KeyGaps } from './key-gaps.ts';
+import { LargeValueCache } from './large-value-cache.ts';
 import { type CacheMeter, RecordCache } from './record-cache.ts';
 
 /** Beside blocks, values get an eighth; of a small budget, up to half. */
@@ -21,10 +23,12 @@ export interface ReadCacheMeter {
 
 export class ReadCache {
   readonly values: RecordCache;
+  readonly large = new LargeValueCache(() => this.resize(this.#bytesMax));
   readonly gaps = new KeyGaps();
   readonly rangeMeter: CacheMeter | undefined;
   #bytesMax: number;
   #valueBytesMax: number;
+  #largeBytesMax = 0;
   #blocks: LoopReader | undefined;
 
   constructor(bytesMax: number, meter?: ReadCacheMeter, calls?: CacheCalls) {
@@ -35,12 +39,13 @@ export class ReadCache {
   }
 
   get bytes(): number {
-    return this.values.bytes + (this.#blocks?.cachedBytes ?? 0);
+    return this.values.bytes + this.large.bytes + (this.#blocks?.cachedBytes ?? 0);
   }
 
   /** Blocks also get the part that values do not use. */
   get blockBytesMax(): number {
-    return this.#bytesMax - Math.min(this.#valueBytesMax, this.values.bytes + valueGrowthBytes);
+    const valueBytes = Math.min(this.#valueBytesMax, this.values.bytes + valueGrowthBytes);
+    return this.#bytesMax - this.#largeBytesMax - valueBytes;
   }
 
   /** Gives the room for blocks to this reader. A rebuilt state has another one. */
@@ -61,7 +66,9 @@ export class ReadCache {
     const blocks = this.#blocks;
     const besideBlocks = Math.max(bytesMax / 8, Math.min(bytesMax / 2, valueBytesMin));
     this.#bytesMax = bytesMax;
-    this.#valueBytesMax = blocks === undefined ? bytesMax : besideBlocks;
+    this.#largeBytesMax = Math.min(Math.floor(bytesMax / 4), this.large.wantedBytes);
+    this.#valueBytesMax = blocks === undefined ? bytesMax - this.#largeBytesMax : besideBlocks;
+    this.large.resize(this.#largeBytesMax);
     this.values.resize(this.#valueBytesMax);
     if (blocks !== undefined && blocks.cachedBytes > this.blockBytesMax) blocks.reset();
   }

@@ -41,7 +41,7 @@ import {
   tableName,
   takeOverCommand,
 } from '../../../storage/device/index.ts';
-import type { BlobEntry, BlobReference } from '../../../storage/state/index.ts';
+import type { BlobEntry, BlobReference, LargeValueCache } from '../../../storage/state/index.ts';
 import type {
   BlobSource,
   DeviceStatus,
@@ -61,6 +61,7 @@ export interface BlobLayerDeps {
   readonly options: ValidatedOptions;
   readonly log: Pick<ReplicatedLog, 'committedIndex'>;
   readonly state: OpenState;
+  readonly cache: LargeValueCache;
   /** Makes all committed entries durable. */
   readonly syncLog: () => Promise<void>;
   /** See Log.spaceLeft. */
@@ -248,6 +249,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
 
   unreferenced(references: readonly BlobReference[]): void {
     if (this.#isClosed) return;
+    for (const { blob } of references) this.#deps.cache.delete(blob);
     this.#unreferenced.push(...references);
     this.#deleting ??= this.#inBackground(() => this.#deleteUnreferenced());
   }
@@ -389,6 +391,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       compute: backend.blobCompute,
       spool: backend.spool,
       coding: backend.coding().kernel,
+      cache: this.#deps.cache,
       reads: backend.fragmentReads(state.setting.identity.clusterId),
       random: random.stream('blobs'),
       clusterId: state.setting.identity.clusterId,

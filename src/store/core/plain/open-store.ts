@@ -459,6 +459,7 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
     options,
     log,
     state,
+    cache: cache.large,
     syncLog: () => wal.sync(),
     logSpaceLeft: () => wal.spaceLeft,
     // Only repair calls it, after the open.
