@@ -43,9 +43,10 @@ const dayMs = 86_400_000;
 /** A read renews a session once this part of its TTL has passed. */
 const renewalPart = 0.01;
 const pageSessions = 256;
-/** Bounds on the sessions that are kept from their read until their touch. */
+/** Bounds on the sessions that are kept from their last read or write until their next write. */
 const recentSessionsMax = 1_024;
 const recentCharactersMax = 4_096;
+const wrongAssumptions = ['THEMIS_VERSION_CONFLICT', 'THEMIS_ACROSS_SHARDS', 'ENOENT'];
 
 /**
  * The store for express-session, whose module is the first argument. Throws THEMIS_CONFIG_INVALID.
@@ -71,7 +72,7 @@ export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): Se
   const { name = 'sessions', ttlMs: ttl = dayMs } = optionsAmong(options, ['name', 'ttlMs']);
   checkName(name, 'a store of sessions');
   const ttlMs = wholeNumber('ttlMs', durationMs(ttl), 1, 2 ** 41);
-  const { use, write, touch, end, each } = storedSessions(db, name, ttlMs);
+  const { use, write, end, each } = storedSessions(db, name, ttlMs);
   return {
     get: (id, callback) => answer(use(id), callback),
     set: (id, session, callback) =>
@@ -88,7 +89,7 @@ export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): Se
     length: (callback) => answer(each(), callback),
     clear: (callback) => answer(each(end), callback),
     touch(id, session, callback) {
-      answer(touch(id, session), callback);
+      answer(write(id, session, touched), callback);
     },
     compareAndSet(id, generation, session, callback) {
       const replace = (old: StoredSession | undefined, own: StoredSession): StoredSession => {
@@ -141,34 +142,35 @@ function storedSessions(db: AnyDatabase, name: string, ttlMs: number) {
     }
   }
 
-  /** `change` gets the live session, and returns undefined to leave it. */
+  /**
+   * `change` gets the live session, and returns undefined to leave it. The first try assumes that
+   * the session is as this process last saw it, or new. That saves the round trip of a read.
+   */
   async function write(
     id: string,
     given: StoredSession,
     change: (old: StoredSession | undefined, own: StoredSession) => StoredSession | undefined,
   ): Promise<void> {
     const own = copyOf(given);
+    const options = lifetimeOf(own, ttlMs, clock.wallMs());
+    const read = recent.get(id);
+    recent.delete(id);
+    try {
+      const next = change(read?.json ? JSON.parse(read.json) : undefined, own);
+      const condition = read ? { ifVersion: read.version } : { ifAbsent: true };
+      const version = next && (await sessions.putVersioned(id, next, { ...options, ...condition }));
+      if (next && version) return keepRead(recent, id, next, version);
+    } catch (error) {
+      if (!wrongAssumptions.includes(codeOf(error) ?? '')) throw error;
+    }
     const unlessEnded = (old: StoredSession | false | undefined) => {
       const next = change(old || undefined, own);
       return old === false ? undefined : next;
     };
-    await sessions.update(id, unlessEnded, lifetimeOf(own, ttlMs, clock.wallMs()));
+    await sessions.update(id, unlessEnded, options);
   }
 
-  /** A session that is unchanged since its read needs no second read, which saves a round trip. */
-  async function touch(id: string, given: StoredSession): Promise<void> {
-    const read = recent.get(id);
-    if (read === undefined) return write(id, given, touched);
-    recent.delete(id);
-    const own = copyOf(given);
-    const renewed = touched(JSON.parse(read.json), own);
-    const options = { ...lifetimeOf(own, ttlMs, clock.wallMs()), ifVersion: read.version };
-    if (!renewed || (await hasConflicted(sessions.put(id, renewed, options)))) {
-      await write(id, own, touched);
-    }
-  }
-
-  return outsideOf(sessions, { use, write, touch, end, each });
+  return outsideOf(sessions, { use, write, end, each });
 }
 
 /** A session belongs to its request, and not to a transaction that the request runs. */
@@ -182,20 +184,13 @@ function outsideOf<Calls extends Record<string, (...args: never[]) => unknown>>(
   return Object.fromEntries(wrapped);
 }
 
-/** By id. As JSON, because a request changes the object that it has read. */
-type RecentReads = Map<string, { readonly json: string; readonly version: number }>;
+/** By id. As JSON, because a request changes the object that it has read; null if long. */
+type RecentReads = Map<string, { readonly json: string | null; readonly version: number }>;
 
 function keepRead(recent: RecentReads, id: string, session: StoredSession, version: number): void {
-  const json = JSON.stringify(session);
-  if (json.length > recentCharactersMax) return;
+  const whole = JSON.stringify(session);
+  const json = whole.length > recentCharactersMax ? null : whole;
   evictOldest(recent.set(id, { json, version }), recentSessionsMax);
-}
-
-function hasConflicted(put: Promise<void>): Promise<boolean> {
-  return put.then(
-    () => false,
-    (error: unknown) => codeOf(error) === 'THEMIS_VERSION_CONFLICT' || Promise.reject(error),
-  );
 }
 
 function lifetimeOf({ cookie }: StoredSession, ttlMs: number, nowMs: number) {

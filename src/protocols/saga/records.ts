@@ -28,10 +28,8 @@ export async function readOpen(records: SagaRecords, id: string): Promise<SagaRe
 
 /** The record of an open or recently ended saga. */
 export async function readAny(records: SagaRecords, id: string): Promise<SagaRecord | null> {
-  const open = await readOpen(records, id);
-  if (open !== null) return open;
-  const bytes = await records.get(endedKey(id));
-  return decoded(id, bytes);
+  const [open, ended] = await Promise.all([records.get(openKey(id)), records.get(endedKey(id))]);
+  return decoded(id, open ?? ended);
 }
 
 /** Stores the record. When the saga has ended, the record moves to another key and gets a TTL. */
