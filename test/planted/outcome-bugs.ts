@@ -20,7 +20,7 @@ export const outcomeBugs: readonly PlantedBug[] = [
   {
     name: 'a receipt in the log is overlooked',
     file: 'src/cluster/router/transactions/commit-outcome.ts',
-    find: 'page.commands.length > 0',
+    find: '(await findReceipt(leader, name, sent.version)) !== null',
     replace: 'false',
     test,
     expects: 'each commit takes effect once',

@@ -185,7 +185,7 @@ export class CommandSender {
     if (newest !== null && newest < sequence) return closed;
     const hasResult = command.wantsVersion || command.steps.some(isAddition);
     if (newest === sequence && !hasResult) return { kind: 'written', sums: [], version: 0 };
-    const logged = await this.#findReceipt(lost);
+    const logged = await findReceipt(this.#leader, lost.name, lost.after);
     // Without the attachment, nothing shows that the command cannot still be logged.
     if (logged === null) return newest === null ? outcomeUnknown(lost.cause) : closed;
     const [index, bytes] = logged;
@@ -212,27 +212,31 @@ export class CommandSender {
       }
     });
   }
+}
 
-  /**
-   * Searches backwards, in growing windows. The entry is near the end of the log, whereas `after`
-   * may be hours old, and compacted.
-   */
-  async #findReceipt({ name, after }: LostCommand): Promise<LoggedCommand | null> {
-    const leader = this.#leader;
-    const key = receiptKey(name);
-    let end = await leader.call((service) => service.confirm());
-    for (let entries = firstWindowEntries; end > after; entries *= 2) {
-      const start = Math.max(after, end - entries);
-      for (let at = start; at < end;) {
-        const page = await leader.call((service) => service.history(at, { gte: key, lte: key }));
-        for (const logged of commandsIn(page)) return logged;
-        if (page.upTo <= at) throw new ThemisError('THEMIS_UNAVAILABLE', 'The log lags behind.');
-        at = page.upTo;
-      }
-      end = start;
+/**
+ * The log entry after the index `after` that deletes the receipt of this name. Searches backwards,
+ * in growing windows: the entry is near the end of the log, whereas `after` may be compacted.
+ */
+export async function findReceipt(
+  leader: ShardLeader,
+  name: string,
+  after: number,
+): Promise<LoggedCommand | null> {
+  const key = receiptKey(name);
+  // Confirmed by a majority: the log of a deposed leader may end before the receipt.
+  let end = await leader.call((service) => service.confirm());
+  for (let entries = firstWindowEntries; end > after; entries *= 2) {
+    const start = Math.max(after, end - entries);
+    for (let at = start; at < end;) {
+      const page = await leader.call((service) => service.history(at, { gte: key, lte: key }));
+      for (const logged of commandsIn(page)) return logged;
+      if (page.upTo <= at) throw new ThemisError('THEMIS_UNAVAILABLE', 'The log lags behind.');
+      at = page.upTo;
     }
-    return null;
+    end = start;
   }
+  return null;
 }
 
 function outcomeUnknown(cause: unknown): ThemisError {

@@ -28,6 +28,7 @@ import type {
   ShardService,
   TransactionCommit,
 } from '../../../store/contract/index.ts';
+import { findReceipt } from '../routes/command-sender.ts';
 import type { Route } from '../routes/shard-route.ts';
 import { notWritten } from '../routes/transaction-writes.ts';
 
@@ -126,10 +127,11 @@ export async function askedVersion(
   onVersion: OnVersion,
 ): Promise<ThemisError | null> {
   const asked =
-    point && Promise.all([receiptIndex(leader, name, point), Runs.read((key) => leader.get(key))]);
-  const [index, runs] = (await asked?.catch(harmless('the first error counts'))) ?? [];
-  if (!index || !runs) return versionLost(error);
-  onVersion(runs.floorAt(index) + index);
+    point &&
+    Promise.all([findReceipt(leader, name, point.version), Runs.read((key) => leader.get(key))]);
+  const [logged, runs] = (await asked?.catch(harmless('the first error counts'))) ?? [];
+  if (!logged || !runs) return versionLost(error);
+  onVersion(runs.floorAt(logged[0]) + logged[0]);
   return null;
 }
 
@@ -138,33 +140,14 @@ async function isBallotOver({ calls }: Pick<Route, 'calls'>, sent: TrackedPoint)
   return ((await calls.track(noReads)).point ?? sent).ballot > sent.ballot;
 }
 
-/** Whether a commit that its coordinator cannot continue took effect. Null from a lagging log. */
+/** Whether a commit that its coordinator cannot continue took effect. */
 async function isLogged(
   { leader, calls }: Pick<Route, 'leader' | 'calls'>,
   name: string,
   sent: TrackedPoint,
-): Promise<boolean | null> {
+): Promise<boolean> {
   probe('commit outcome read from the log');
   // A part that home has logged ends now. Afterwards nothing can write the receipt.
   if ((await calls.resolve(name)) === true) return true;
-  const index = await receiptIndex(leader, name, sent);
-  return index === null ? null : index > 0;
-}
-
-/** The log index of a commit's receipt; 0 for none. Null from a lagging log. */
-async function receiptIndex(
-  leader: Route['leader'],
-  name: string,
-  sent: TrackedPoint,
-): Promise<number | null> {
-  // Confirmed by a majority: the log of a deposed leader may end before the receipt.
-  const end = await leader.call((service) => service.confirm());
-  const key = receiptKey(name);
-  for (let after = sent.version; after < end;) {
-    const page = await leader.call((service) => service.history(after, { gte: key, lte: key }));
-    if (page.commands.length > 0) return page.commands.versionAt(0);
-    if (page.upTo <= after) return null;
-    after = page.upTo;
-  }
-  return 0;
+  return (await findReceipt(leader, name, sent.version)) !== null;
 }

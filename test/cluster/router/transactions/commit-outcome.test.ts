@@ -22,7 +22,12 @@ async function outcomeAt({ tracked, committed, receipt, hasEnded = false }: Play
     // One entry a page.
     history: async (after: number) => {
       const upTo = Math.min(after + 1, committed);
-      return { upTo, commands: { length: upTo === receipt ? 1 : 0, versionAt: () => upTo } };
+      const commands = {
+        length: upTo === receipt ? 1 : 0,
+        versionAt: () => upTo,
+        startAt: () => 0,
+      };
+      return { upTo, commands, memory: Buffer.alloc(0) };
     },
   };
   const leader = {
