@@ -40,9 +40,9 @@ export const expiryBugs: readonly PlantedBug[] = [
   },
   {
     name: "the iterator of a client's transaction judges each page by the clock",
-    file: 'src/protocols/transaction/versioned-attempt.ts',
-    find: 'shard.iterate(range, this.#wallMs || undefined)',
-    replace: 'shard.iterate(range)',
+    file: 'src/protocols/transaction/remote-reads.ts',
+    find: 'shard.expiredBy(Math.min(wallMs, ownMs))',
+    replace: '(expiresMs, key) => shard.expiredBy(shard.wallMs)(expiresMs, key)',
     ...caughtBy('connect', atOneTime),
   },
   {

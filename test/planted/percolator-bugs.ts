@@ -28,11 +28,10 @@ function readOnlyBug(
 export const percolatorBugs: readonly PlantedBug[] = [
   {
     ...oneRound,
-    name: 'a serializable commit in one round has read a range',
-    find: 'parts.some(hasReadRanges)',
-    replace: 'false',
-    filter: 'only a small transaction',
-    expects: 'only a small transaction that has read no range',
+    name: 'a range that is only read does not guard a commit in one round',
+    find: ' || keys.reads.spans.length > 0',
+    replace: '',
+    expects: 'a transaction with a turn takes two phases if it only reads a',
   },
   readOnlyBug(
     'a shard that was only read logs no part, and so proves no leader',

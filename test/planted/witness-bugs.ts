@@ -3,11 +3,44 @@ import type { PlantedBug } from './run-planted.ts';
 
 const client = 'src/cluster/router/reads/witnessed-reads.ts';
 const ranges = 'src/cluster/replica/service/range-reads.ts';
+const together = 'src/cluster/router/read-together.ts';
 const played = 'test/cluster/router/reads/witnessed-reads.test.ts';
 const scans = 'test/cluster/router/cuts/unchanged-range.test.ts';
 const simulated = 'test/simulation/nodes/witnessed-reads.test.ts';
 
 export const witnessBugs: readonly PlantedBug[] = [
+  {
+    name: 'getMany over shards proves no leader',
+    file: together,
+    find: ` && claim?.ballot === read.point.ballot`,
+    replace: ``,
+    test: simulated,
+    expects: 'getMany over shards does not return the values of a deposed leader',
+  },
+  {
+    name: 'witnesses prove a getMany over shards that has a newer value',
+    file: together,
+    find: ` && read.since <= known.version`,
+    replace: ``,
+    test: simulated,
+    expects: 'getMany over shards needs a round only',
+  },
+  {
+    name: 'witnesses prove a getMany over shards that has an expired value',
+    file: together,
+    find: ` && read.lapsedMs === 0`,
+    replace: ``,
+    test: simulated,
+    expects: 'getMany over shards needs a round only',
+  },
+  {
+    name: "a transaction's scan of a range that was written is not validated",
+    file: 'src/protocols/transaction/remote-reads.ts',
+    find: `isUnchanged ? earlier : version`,
+    replace: `earlier ?? version`,
+    test: simulated,
+    expects: 'a scan in a transaction shows no write',
+  },
   {
     name: "a witness's higher ballot is ignored",
     file: client,

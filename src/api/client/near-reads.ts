@@ -1,6 +1,11 @@
 /** Reads at any replica of a shard, with bounded staleness. */
 
-import { peerName, type ShardLeader, VersionProofs } from '../../cluster/router/index.ts';
+import {
+  peerName,
+  type ReadNear,
+  type ShardLeader,
+  VersionProofs,
+} from '../../cluster/router/index.ts';
 import { Balancer } from '../../network/discovery/index.ts';
 import { Deadline, type PeerCalls } from '../../network/resilience/index.ts';
 import type { KnownCluster } from '../../network/rpc/index.ts';
@@ -19,22 +24,18 @@ export interface NearReadsDeps extends Pick<Runtime, 'clock' | 'random'> {
 }
 
 type ReplicaSource = Pick<ClusterAccess, 'cluster' | 'replicas'>;
-type NearRead = (
-  keys: readonly Uint8Array[],
-  keysOnly?: boolean,
-) => Promise<(Buffer | undefined)[]>;
 
 /** An answer includes every write that was acknowledged `maxStalenessMs` before the call. */
-export function nearReads(deps: NearReadsDeps, access: ReplicaSource) {
-  const shards = new Map<number, NearRead>();
-  return (leader: ShardLeader, keys: readonly Uint8Array[], keysOnly?: boolean) => {
+export function nearReads(deps: NearReadsDeps, access: ReplicaSource): ReadNear {
+  const shards = new Map<number, ReturnType<typeof nearShard>>();
+  return (leader, keys, keysOnly) => {
     const read = shards.getOrInsertComputed(leader.group, () => nearShard(deps, access, leader));
     return read(keys, keysOnly);
   };
 }
 
 /** Invariant: `services` has every replica that the balancer can choose. */
-function nearShard(deps: NearReadsDeps, access: ReplicaSource, leader: ShardLeader): NearRead {
+function nearShard(deps: NearReadsDeps, access: ReplicaSource, leader: ShardLeader) {
   const { balancer: name, zone, clock, random, calls, maxStalenessMs } = deps;
   const proofs = new VersionProofs(leader, clock);
   const stream = random.stream(`replicas of ${leader.group}`);
@@ -52,8 +53,9 @@ function nearShard(deps: NearReadsDeps, access: ReplicaSource, leader: ShardLead
     for (const { address, service } of replicas) services.set(address, service);
   };
 
-  return async (keys, keysOnly) => {
-    const at = await proofs.within(maxStalenessMs);
+  return async (keys: readonly Uint8Array[], keysOnly: boolean) => {
+    const at = proofs.within(maxStalenessMs);
+    if (at === null) return null;
     followReplicas();
     try {
       return await calls.run({
@@ -66,7 +68,7 @@ function nearShard(deps: NearReadsDeps, access: ReplicaSource, leader: ShardLead
       });
     } catch (error) {
       if (!isThemisError(error) || !error.retryable) throw error;
-      return leader.read((service) => service.getMany(keys, { kind: 'newest' }, keysOnly));
+      return null;
     }
   };
 }

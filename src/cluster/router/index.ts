@@ -14,6 +14,7 @@
 
 export { type ErasingNode, eraseNodes } from './erase-nodes.ts';
 export { VersionProofs } from './reads/version-proofs.ts';
+export type { ReadNear } from './routed-reads.ts';
 export { RoutedStore } from './routed-store.ts';
 export { SessionWriter } from './routes/session-writer.ts';
 export { peerName, ShardLeader } from './routes/shard-leader.ts';

@@ -1,6 +1,6 @@
 /** Reads keys of any shards at one point in time, unless the caller has asked for near replicas. */
 
-import type { Transactions } from '../../protocols/transaction/index.ts';
+import { isRefused } from '../../protocols/transaction/index.ts';
 import { isThemisError, readInHalves } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import { valueOfKey } from '../../storage/blob/index.ts';
@@ -8,27 +8,27 @@ import { BlobReference } from '../../storage/state/index.ts';
 import type { Cut, KeyEntry, ShardService } from '../../store/contract/index.ts';
 import type { RoutedCuts } from './cuts/routed-cuts.ts';
 import { readByShard } from './cuts/shards-cut.ts';
+import { readTogether } from './read-together.ts';
 import type { ReadDeadlines } from './reads/read-deadlines.ts';
 import { readInParts } from './reads/read-in-parts.ts';
 import type { WitnessedReads } from './reads/witnessed-reads.ts';
 import type { ShardLeader } from './routes/shard-leader.ts';
 import type { RoutedShards } from './routes/shard-route.ts';
 import type { FollowedSlots } from './slots/followed-slots.ts';
-import { readTogether } from './transactions/routed-transactions.ts';
 
 type Values = (Buffer | undefined)[];
 
+/** Resolves with null if the leader must answer. */
 export type ReadNear = (
   leader: ShardLeader,
   keys: readonly Uint8Array[],
   keysOnly: boolean,
-) => Promise<Values>;
+) => Promise<Values | null>;
 
 export interface RoutedReadsDeps extends RoutedShards {
   readonly cuts: RoutedCuts;
   readonly readDeadlines: ReadDeadlines;
   readonly followed: FollowedSlots;
-  readonly transactions: Transactions;
   readonly whole: (reference: BlobReference) => Promise<Buffer>;
   /** See RoutedStoreDeps. */
   readonly readNear: ReadNear | null;
@@ -40,7 +40,6 @@ const readAtCutCodes: ReadonlySet<string> = new Set([
   'THEMIS_TRANSACTION_CONFLICT',
   'THEMIS_VALUE_TOO_LARGE',
   'THEMIS_BATCH_TOO_LARGE',
-  'THEMIS_DEADLINE_EXCEEDED',
 ]);
 
 /** The leader cannot answer the key in one call. */
@@ -107,9 +106,7 @@ export class RoutedReads {
     return keys.length < 2 || keys.every((key) => this.#deps.keyShards().shardOf(key) === first);
   }
 
-  /**
-   * Reads at the leaders; falls back to a snapshot after repeated conflicts or an oversized reply.
-   */
+  /** Reads at the leaders; falls back to a snapshot after conflicts or an oversized reply. */
   async #readNewest(keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {
     try {
       return await this.#deps.followed.call(() => this.#readAtLeaders(keys, keysOnly));
@@ -126,19 +123,26 @@ export class RoutedReads {
   }
 
   #readAtLeaders(keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {
-    const { readNear, witnessed } = this.#deps;
+    const { readNear, witnessed, cuts, keyShards, leaderOf, shardOf } = this.#deps;
     if (readNear !== null) {
-      return readByShard(keys, this.#deps.keyShards(), (shard, own) => {
-        return readInParts(own, (part) => readNear(this.#deps.leaderOf(shard), part, keysOnly));
+      return readByShard(keys, keyShards(), (shard, own) => {
+        const leader = leaderOf(shard);
+        return readInParts(own, async (part) => {
+          return (await readNear(leader, part, keysOnly)) ?? this.#readAt(leader, part, keysOnly);
+        });
       });
     }
     const [first] = keys;
     if (first === undefined) return Promise.resolve([]);
-    if (!this.#isInOneShard(keys)) return readTogether(this.#deps.transactions, keys, keysOnly);
-    const leader = this.#deps.leaderOf(this.#deps.keyShards().shardOf(first));
-    if (witnessed === null || keys.length > limits.witnessedKeysMax) {
-      return leader.read((service) => service.getMany(keys, newest, keysOnly));
-    }
+    if (this.#isInOneShard(keys)) return this.#readAt(leaderOf(shardOf(first)), keys, keysOnly);
+    const read = () => readTogether(this.#deps, witnessed && cuts.scans, keys, keysOnly);
+    // After a second conflict, a snapshot is cheaper than a retry.
+    return read().catch((error) => (isRefused(error) ? read() : Promise.reject(error)));
+  }
+
+  #readAt(leader: ShardLeader, keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {
+    const { witnessed } = this.#deps;
+    if (witnessed === null) return leader.read((at) => at.getMany(keys, newest, keysOnly));
     const read = witnessed.read(leader, (service, confirms) => {
       return service.readKeys({ keysOnly, confirms }, keys);
     });

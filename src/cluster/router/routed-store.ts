@@ -231,7 +231,6 @@ export class RoutedStore implements DataStore {
       readDeadlines,
       cuts: this.#cuts,
       followed: this.#followed,
-      transactions: this.#runner,
       whole: (reference) => this.whole(reference),
       readNear: deps.readNear ?? null,
       witnessed: form === 'client' ? witnessed : null,

@@ -11,6 +11,7 @@ import { assert, ThemisError } from '../../runtime/base/index.ts';
 import type { BodyReader, BodyWriter } from '../../runtime/codec/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import {
+  type Clock,
   EventLoopRef,
   type FramePort,
   RunDeadline,
@@ -25,6 +26,8 @@ import { kinds, readError } from './message.ts';
 type Decode<T> = (body: BodyReader | null) => T;
 
 export interface CallerDeps extends ConnectionDeps, Pick<Runtime, 'keepAlive'> {
+  /** Absent on a connection within one machine, whose round trips are not timed. */
+  readonly clock?: Clock | undefined;
   /** Translates the error that ends the connection. */
   readonly endedAs?: (error: ThemisError) => ThemisError;
 }
@@ -64,6 +67,7 @@ export class Caller {
   readonly #ref: EventLoopRef;
   readonly #timers: Timers;
   readonly #open = new OpenCalls<OpenCall>();
+  readonly nowMs: () => number;
   #next = 0;
   #resources = 0;
   #pins = 0;
@@ -77,6 +81,7 @@ export class Caller {
     const { timers, keepAlive } = deps;
     this.#ref = new EventLoopRef({ timers, keepAlive, isAsked: () => this.openCalls > 0 });
     this.#timers = timers;
+    this.nowMs = () => deps.clock?.monotonicMs() ?? 0;
     const listener = {
       greeted: () => {
         this.#isGreeted = true;

@@ -30,7 +30,7 @@ export {
   type TableCall,
   type TableHandlers,
 } from './call-table.ts';
-export { Caller, OpenCalls } from './caller.ts';
+export { Caller, type CallerDeps, OpenCalls } from './caller.ts';
 export { greetingOf, withGreeting } from './connection.ts';
 export { readError, writeError } from './message.ts';
 export { RefusedCalls } from './refused-calls.ts';

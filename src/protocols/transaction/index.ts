@@ -106,6 +106,7 @@ export type {
   ShardPart,
   TrackedPoint,
   TrackedRead,
+  TrackedScan,
   TrackRequest,
   TransactionPeer,
   ValueRead,
@@ -113,10 +114,11 @@ export type {
   VersionRead,
 } from './participant/shard-commits.ts';
 export { trackedRead } from './remote-reads.ts';
-export type { AttemptCommit, PinnedShard, RemoteShards, ShardLeaders } from './remote-shards.ts';
+export type { AttemptCommit, RemoteShards, ShardLeaders } from './remote-shards.ts';
 export {
   commitOnePart,
   lockedKeysOf,
+  readConflict,
   unchangedCheck,
   withDeadlines,
 } from './remote-validation.ts';

@@ -8,11 +8,13 @@
  *   3  read the values, which may wait for the disk
  *   4  begin again if a key was written, or the ballot changed, during step 3
  *
+ * A scan reads no keys. Its cursor is opened in step 2, at that version.
+ *
  * Invariant: all values of an answer are those of its version, with expiry judged at one time.
  */
-import { assert } from '../../runtime/base/index.ts';
+import { assert, harmless, must } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
-import { nameOf, rangeOf } from './common/key-span.ts';
+import { nameOf, rangeOf, spanOf } from './common/key-span.ts';
 import type { TrackedRead, TrackRequest } from './participant/shard-commits.ts';
 import { readConflict } from './remote-validation.ts';
 import type { TransactionShard } from './transaction-shard.ts';
@@ -24,7 +26,7 @@ export async function trackedRead(
 ): Promise<TrackedRead> {
   const names = request.keys.map(nameOf);
   if (request.span !== null) {
-    // The transaction scans this range next, and the scan must see the commits that lock it.
+    // A scan must see the commits that lock it.
     const { locks } = currentShard();
     await locks.whenReleased(locks.writesIn(rangeOf(request.span)));
   }
@@ -34,17 +36,43 @@ export async function trackedRead(
       await shard.locks.whenReleased(names);
       continue;
     }
-    const read = await readNewestVersion(shard, names, request);
+    const read = await (request.scan ? scanNewestVersion : readNewestVersion)(
+      shard,
+      request,
+      names,
+    );
     if (read !== null) return read;
   }
   throw readConflict();
 }
 
+async function scanNewestVersion(
+  shard: TransactionShard,
+  request: TrackRequest,
+): Promise<TrackedRead | null> {
+  const { range, version: earlier } = must(request.scan, 'it is a scan');
+  const { recentWrites, proposedVersion: version, wallMs: ownMs } = shard;
+  const { wallMs = ownMs } = request;
+  const isUnchanged =
+    earlier !== null &&
+    recentWrites.floor <= earlier &&
+    recentWrites.isUnchanged(earlier, { keys: [], spans: [spanOf(range)] });
+  // A value that only another node's clock has expired could still be read here afterwards.
+  const cursor = shard.iterate(range, shard.expiredBy(Math.min(wallMs, ownMs)), version);
+  let read: TrackedRead | null = null;
+  try {
+    read = await readNewestVersion(shard, { ...request, wallMs }, []);
+    return read && { ...read, cursor, since: isUnchanged ? earlier : version };
+  } finally {
+    if (read === null) cursor.close().catch(harmless('the cursor has no reader'));
+  }
+}
+
 /** Steps 2 to 4. Null if the read must begin again. */
 async function readNewestVersion(
   shard: TransactionShard,
-  names: readonly string[],
   { keys, span, withVersions, keepMs, keysOnly, wallMs = shard.wallMs }: TrackRequest,
+  names: readonly string[],
 ): Promise<TrackedRead | null> {
   const { ballot, recentWrites, turns, proposedVersion: version } = shard;
   // The transaction may order this version against another shard, so later reads must see it.
@@ -70,7 +98,7 @@ async function readNewestVersion(
   const [values, versions] = await Promise.all([
     shard.getMany(keys, hasExpired, keysOnly),
     withVersions ? Promise.all(keys.map((key) => shard.versionOf(key, hasExpired))) : [],
-    // The scan that follows reads only committed writes.
+    // A scan reads only committed writes.
     span === null ? null : shard.whenCommitted(version),
   ]);
 

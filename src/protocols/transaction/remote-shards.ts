@@ -3,7 +3,6 @@
  * cluster, or the process that has a folder open. See versioned-attempt.ts.
  */
 import type { KeyRange } from '../../runtime/base/index.ts';
-import type { StoreCursor } from '../../storage/state/index.ts';
 import type { Deadlines } from './attempt-shell.ts';
 import type { LeaderTurn } from './attempts.ts';
 import type { ProtocolName } from './common/cross-shard-commit.ts';
@@ -31,21 +30,12 @@ export interface AttemptCommit {
   readonly canWait?: boolean;
 }
 
-/** A version of a shard that has all writes that were committed before the call of `pin`. */
-export interface PinnedShard {
-  /** Values count as expired by `wallMs`. Default: the leader's clock. */
-  iterate(range: KeyRange, wallMs?: number): StoreCursor;
-  /** Call it once, after the cursors are closed. */
-  release(): void;
-}
-
 export interface ShardLeaders {
   track(shard: number, request: TrackRequest): Promise<TrackedRead>;
   /** Rejects with THEMIS_TRANSACTION_CONFLICT if any of the reads has changed. */
   checkReads(shard: number, reads: VersionedReads): Promise<void>;
   /** Resolves when the values that were read are committed. They may have changed since. */
   confirmReads(shard: number, reads: VersionedReads): Promise<void>;
-  pin(shard: number): Promise<PinnedShard>;
   /** See Attempts. */
   takeTurn(shard: number, keys: Reads): Promise<LeaderTurn | null>;
   /** Calls `sent` when later reads would see the commit; only for a commit within one shard. */

@@ -27,6 +27,10 @@ export class ShardReadSet implements Reads {
     return this.keys.length === 0 && this.spans.length === 0;
   }
 
+  get version(): number {
+    return this.#point.version;
+  }
+
   /** False if the values cannot be of the same point in time as the earlier reads. */
   add(names: readonly string[], read: TrackedRead): boolean {
     const { point, since } = read;

@@ -22,8 +22,8 @@ import type { OwnCursor } from './sorted-writes.ts';
 export interface TransactionCursorDeps {
   /** Throws when the transaction has ended. */
   readonly checkOpen: () => void;
-  /** Opens the cursor of the store; called by the first read. */
-  readonly open: () => Promise<StoreCursor>;
+  /** Opens the cursor of the store; called by the first read, which needs `count` entries. */
+  readonly open: (count: number) => Promise<StoreCursor>;
   readonly range: KeyRange;
   /** Cursor over the transaction's own writes in the range. */
   readonly own: OwnCursor;
@@ -101,7 +101,7 @@ export class TransactionCursor implements StoreCursor {
     const { own, start, finished } = this.#deps;
     if (!this.#isAtStart || own.current !== undefined || start.name !== null)
       return skipByReading(this);
-    const skipped = await skipOf(await this.#opened());
+    const skipped = await skipOf(await this.#opened(0));
     if (skipped === 0) finished();
     // A count has no position, so each step reads the whole range.
     if (this.#span === null) this.#extendSpan(undefined);
@@ -134,7 +134,7 @@ export class TransactionCursor implements StoreCursor {
   }
 
   async #fetch(count: number): Promise<void> {
-    const entries = await (await this.#opened()).nextv(count);
+    const entries = await (await this.#opened(count)).nextv(count);
     this.#stored = entries.map((entry) => ({ name: nameOf(entry[0]), entry }));
     this.#storedAt = 0;
     this.#isDone = entries.length === 0;
@@ -142,10 +142,10 @@ export class TransactionCursor implements StoreCursor {
     this.#extendSpan(this.#stored.at(-1)?.name);
   }
 
-  async #opened(): Promise<StoreCursor> {
+  async #opened(count: number): Promise<StoreCursor> {
     const { checkOpen, open } = this.#deps;
     checkOpen();
-    const cursor = this.#cursor ?? (await open());
+    const cursor = this.#cursor ?? (await open(this.#target === null ? count : 0));
     this.#cursor = cursor;
     if (this.#isClosed) await this.close();
     checkOpen();

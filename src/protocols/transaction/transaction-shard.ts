@@ -76,8 +76,9 @@ export interface TransactionShard {
   confirm(): Promise<unknown>;
   /** Version of the newest value; 0 for none. */
   versionOf(key: Uint8Array, hasExpired: HasExpired): Promise<number>;
-  /** Iterates over the committed state only. */
-  iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor;
+  expiredBy(wallMs: number): HasExpired;
+  /** Iterates over the committed state, or over `version`, which must be committed by the first read. */
+  iterate(range: KeyRange, hasExpired: HasExpired, version?: number): StoreCursor;
   /** Reads the committed state; see `PublicStore.query`. It gives up while keys are locked. */
   query(
     query: StateQuery,

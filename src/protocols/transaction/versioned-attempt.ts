@@ -14,8 +14,9 @@
  *   serializable         Saves that round trip. The commit validates all read sets, also if the
  *                        callback threw, and a change makes the callback run again.
  *
- * Scans. A cursor pins the newest version of each shard, which may be later than that of the read
- * set. So the leaders validate the range of each page before the callback gets the page.
+ * Scans. One call to each shard joins it, opens a cursor at its newest version, and returns the
+ * first page. That version may be later than the read set's. If the range was written in between,
+ * the leader validates the range of each page before the callback gets the page.
  *
  * Expiry. All reads judge it by one time, which advances only when the attempt joins a shard. The
  * attempt conflicts if that time passes the expiry of a value that it has read.
@@ -24,6 +25,7 @@
  */
 
 import {
+  harmless,
   isLeaderLost,
   isThemisError,
   type KeyRange,
@@ -46,9 +48,9 @@ import { isRefused } from './common/cross-shard-commit.ts';
 import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.ts';
 import type { Reads } from './common/recent-writes.ts';
 import type { OnVersion } from './common/write-check.ts';
-import { MergedCursor } from './merged-cursor.ts';
+import { likelyShare, MergedCursor } from './merged-cursor.ts';
 import type { ValueRead, VersionedReads } from './participant/shard-commits.ts';
-import type { AttemptCommit, PinnedShard, RemoteShards } from './remote-shards.ts';
+import type { AttemptCommit, RemoteShards } from './remote-shards.ts';
 import { ShardReadSet } from './shard-read-set.ts';
 import type { TransactionOperation } from './write-set.ts';
 
@@ -57,9 +59,17 @@ interface ShardsRead {
   /** See Attempt.getMany. */
   readonly isBounded?: boolean;
   readonly keys: ReadonlyMap<number, readonly Uint8Array[]>;
-  readonly span?: KeySpan;
+  readonly scan?: OpeningScan;
   readonly withVersions?: boolean;
   readonly keysOnly?: boolean;
+}
+
+interface OpeningScan {
+  readonly range: KeyRange;
+  /** The entries that each shard sends at once. */
+  readonly count: number;
+  /** Gets each cursor, also after the read has failed. `isValid`: the cursor fits the read set. */
+  readonly opened: (cursor: StoreCursor, isValid: boolean) => void;
 }
 
 interface CachedRead extends ValueRead {
@@ -80,9 +90,7 @@ export function versionedAttempts(shards: RemoteShards): Attempts {
   };
 }
 
-/**
- * Invariants: a key is fetched once for its value; an ended attempt pins no version of a shard.
- */
+/** Invariants: a key is fetched once for its value; an ended attempt has no open cursor. */
 class VersionedAttempt extends AttemptShell implements RunningAttempt {
   readonly unlocked = null;
   readonly #shards: RemoteShards;
@@ -94,9 +102,6 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
   readonly #fetches = new SerialQueue();
   /** By shard: the keys of a request for versions that is not sent yet. */
   readonly #versionBatches = new Map<number, { keys: Uint8Array[]; fetched: Promise<void> }>();
-  /** Versions that open cursors read. */
-  readonly #pins = new Set<PinnedShard>();
-  #hasPinned = false;
   /** Values count as expired by this time; 0 until a leader has named one. */
   #wallMs = 0;
   /** The join of the previous attempt's shards before the first read, if `#fetch` needs it. */
@@ -157,8 +162,15 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
     const shards = this.#shards.shardsOf(range);
     const readSets = () => shards.map((shard) => must(this.#readSets.get(shard), 'it was opened'));
     let unchecked: KeySpan[] = [];
+    let areValid = true;
+    const open = async (count: number): Promise<StoreCursor> => {
+      const opened = await this.#openCursors(shards, range, count);
+      areValid = opened.areValid;
+      const merged = new MergedCursor(opened.cursors, range.reverse === true);
+      return readBy(merged, (wanted) => this.#conflictIfNodeLost(merged.nextv(wanted)));
+    };
     const cursor = this.cursorOver(range, {
-      open: () => this.#conflictIfNodeLost(this.#openCursor(shards, range)),
+      open,
       track: (span) => {
         for (const { spans } of readSets()) spans.push(span);
         this.addRead(span.low.length + (span.high?.length ?? 0));
@@ -166,7 +178,7 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
       check: (span) => unchecked.push({ ...span }),
     });
     return readBy(cursor, async (count) => {
-      const entries = await this.#conflictIfNodeLost(cursor.nextv(count));
+      const entries = await cursor.nextv(count);
       for (const [key, , expiresMs = 0] of entries) {
         if (expiresMs > 0) this.noteExpiry(nameOf(key), expiresMs);
       }
@@ -174,14 +186,11 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
       unchecked = [];
       // A join may have advanced the time since the cursor was opened.
       if (this.#wallMs >= this.firstExpiryMs) throw this.conflicted(writeConflict());
-      if (spans.length > 0) await this.#validate(readSets(), { keys: [], spans });
+      // Under snapshot isolation, the reads of several shards must be of one point in time.
+      const isValid = areValid && (this.#isSerializable || this.#readSets.size === 1);
+      if (spans.length > 0 && !isValid) await this.#validate(readSets(), { keys: [], spans });
       return entries;
     });
-  }
-
-  override end(error?: () => ThemisError): void {
-    super.end(error);
-    this.#unpin(this.#pins);
   }
 
   async commit(operations: readonly TransactionOperation[], onVersion?: OnVersion): Promise<void> {
@@ -190,7 +199,8 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
     if (operations.length === 0) return this.#commitReads();
     const written = writesByShard(operations, this.#shards);
     const shards = [...written.keys()].sort((a, b) => a - b);
-    if (!this.#isSerializable) await this.#joinWrittenShards(shards);
+    // Written keys must be unchanged since the reads, so their shards must track writes, too.
+    if (!this.#isSerializable && this.#readSets.size > 0) await this.#join(shards);
     const { tickets, protocol, proposed, hasTurn } = this.#deps;
     if (this.#isSerializable) {
       // Shards that were only read take part too, to validate their reads.
@@ -232,37 +242,32 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
     } else if (this.#isSerializable) await this.#validate(readSets);
   }
 
-  /** Written keys must be unchanged since the reads, so their shards must track writes, too. */
-  async #joinWrittenShards(shards: readonly number[]): Promise<void> {
-    if (this.#readSets.size === 0) return;
+  async #join(shards: readonly number[]): Promise<void> {
     const missing = shards.filter((shard) => !this.#readSets.has(shard));
     if (missing.length > 0) await this.#fetch({ keys: withoutKeys(missing) });
   }
 
-  async #openCursor(shards: readonly number[], range: KeyRange): Promise<StoreCursor> {
-    await this.#fetch({ keys: withoutKeys(shards), span: spanOf(range) });
-    const opened = shards.map(async (number) => {
-      const shard = await this.#shards.pin(number);
-      this.#pins.add(shard);
-      this.#hasPinned = true;
-      // Releases a pin that has arrived after the end.
-      if (this.hasEnded) this.end();
-      this.checkOpen();
-      return shard;
-    });
-    const held = await Promise.all(opened);
-    this.checkOpen();
-    const cursors = held.map((shard) => shard.iterate(range, this.#wallMs || undefined));
-    const merged = new MergedCursor(cursors, range.reverse === true);
-    return {
-      nextv: (count) => merged.nextv(count),
-      seek: (target) => merged.seek(target),
-      close: () => merged.close().finally(() => this.#unpin(held)),
+  async #openCursors(shards: readonly number[], range: KeyRange, wanted: number) {
+    // Shards that join during a scan each choose their time, so frequent expiries may conflict.
+    if (this.#deps.shardsBefore.length > 0) await this.#join(shards);
+    const all = { cursors: [] as StoreCursor[], areValid: true };
+    let hasFailed = false;
+    const close = (cursor: StoreCursor) => cursor.close().catch(harmless('it has no reader'));
+    const opened: OpeningScan['opened'] = (cursor, isValid) => {
+      all.areValid &&= isValid;
+      if (hasFailed) void close(cursor);
+      else all.cursors.push(cursor);
     };
-  }
-
-  #unpin(shards: Iterable<PinnedShard>): void {
-    for (const shard of shards) if (this.#pins.delete(shard)) shard.release();
+    // One entry more shows that the range has ended.
+    const count = Math.min(wanted, likelyShare(wanted, shards.length)) + 1;
+    try {
+      await this.#fetch({ keys: withoutKeys(shards), scan: { range, count, opened } });
+      return all;
+    } catch (error) {
+      hasFailed = true;
+      for (const cursor of all.cursors) void close(cursor);
+      throw error;
+    }
   }
 
   /** The keys that are asked for together share calls: a batch may have 65,536 conditions. */
@@ -322,13 +327,15 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
 
   /** Adds a leader's answer to the shard's read set and to the cache. */
   async #readShard(shard: number, keys: readonly Uint8Array[], wanted: ShardsRead): Promise<void> {
-    const { span = null, withVersions = false, keysOnly = false } = wanted;
+    const { scan, withVersions = false, keysOnly = false } = wanted;
     // The leader must record writes until the commit, which may wait for a turn after the callback.
     const keepMs = 2 * this.#deps.timeoutMs;
     // At a join, the leader chooses the time.
     const wallMs = this.#readSets.has(shard) && this.#wallMs > 0 ? this.#wallMs : undefined;
-    const request = { keys, span, withVersions, keepMs, keysOnly, wallMs };
-    const read = await this.#shards.track(shard, request);
+    const request = { keys, span: null, withVersions, keepMs, keysOnly, wallMs };
+    const version = this.#readSets.get(shard)?.version ?? null;
+    const scanned = scan && { ...request, span: spanOf(scan.range), scan: { ...scan, version } };
+    const read = await this.#shards.track(shard, scanned ?? request);
     let readSet = this.#readSets.get(shard);
     if (readSet === undefined) {
       readSet = new ShardReadSet(shard, read.point);
@@ -338,7 +345,10 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
     }
     const names = keys.map(nameOf);
     for (const { length } of names) this.addRead(length);
-    if (!readSet.add(names, read)) throw writeConflict();
+    const isValid = read.since <= readSet.version;
+    if (read.cursor !== undefined) scan?.opened(read.cursor, isValid);
+    // The validation of its pages replaces the `since` of a scan.
+    if (!readSet.add(names, scan && !isValid ? { ...read, since: 0 } : read)) throw writeConflict();
     for (const [at, name] of names.entries()) {
       const value = must(read.values[at], 'each key has an answer');
       if (value.expiresMs > 0) this.noteExpiry(name, value.expiresMs);
@@ -369,7 +379,7 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
       return await work;
     } catch (error) {
       this.checkOpen();
-      if (!isLeaderLost(error) || !this.#hasPinned) throw error;
+      if (!isLeaderLost(error)) throw error;
       const message = 'A node was lost that the transaction reads; it has to run again.';
       throw this.conflicted(new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, error));
     }

@@ -6,6 +6,8 @@ import { transactionBytesMax } from './store-limits.ts';
 export const frameBytesMax = 1 * MiB;
 /** Longer messages are sent in parts of this size. */
 export const messagePartBytes = 256 * KiB;
+/** Most pages of that size that a scan keeps in flight. */
+export const scanWindowPages = 16;
 /** Bytes of parts that may wait for the rest of their messages. */
 export const messageInPartsBytesMax = transactionBytesMax + 32 * MiB;
 /** Bytes of the answers whose parts a connection interleaves with those of its longest answer. */
@@ -38,7 +40,7 @@ export const sharedWaveBytes = 512 * KiB;
 export const sharedWaveMsMax = 10;
 /** Chunks of a stream that may be in flight. */
 export const streamWindowChunks = 8;
-/** A client that makes no call for this long closes its connections. */
+/** A session without a call for this long is idle: it lets its process exit. */
 export const clientIdleMs = 1_000;
 /** Delay before a client that found a node unreachable refreshes its list of nodes. */
 export const clientRefreshMs = 250;
@@ -112,8 +114,6 @@ export const nearReadMs = 2_000;
 /** A node reads a range with fewer entries, and at most these bytes per shard, without a cursor. */
 export const shortRangeEntriesMax = 128;
 export const shortRangeBytesMax = 64 * KiB;
-/** Most keys of one shard in a witnessed read. With more, the leader's round costs little beside. */
-export const witnessedKeysMax = 64;
 /** How long a read waits for its witnesses after the leader's answer. */
 export const witnessLateMs = 3;
 /** How long a follower that has failed as a witness is not asked again. */

@@ -3,12 +3,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClientStore } from '../../../src/api/client/client-store.ts';
-import { nearReads } from '../../../src/api/client/near-reads.ts';
 import type { RunningNode } from '../../../src/cluster/member/index.ts';
-import { ShardLeader, VersionProofs } from '../../../src/cluster/router/index.ts';
+import { VersionProofs } from '../../../src/cluster/router/index.ts';
 import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.ts';
-import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.ts';
-import { type Clock, keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import { Deferred, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { type Clock, keepProcessAlive, pause } from '../../../src/runtime/io/index.ts';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
 import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 import { nextRandom, virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.ts';
@@ -106,59 +105,27 @@ test('a replica that is cut off answers until its data may be too old', async ()
   });
 });
 
-test('without a leader, a read waits for one once', async () => {
-  const [clock, random] = [virtualClock, nextRandom()];
-  const policy = new CallPolicy({ clock, timers, random, arena: new MetricsArena() });
-  const calls = new PeerCalls(policy, keepProcessAlive);
-  const readNear = nearReads(
-    { maxStalenessMs: 1_000, balancer: 'power-of-two', zone: null, clock, random, calls },
-    {
-      get cluster() {
-        return assert.unreachable('no replica is asked') as never;
-      },
-      replicas: () => [],
-    },
-  );
-  let waits = 0;
-  const services = () => [];
-  const leader = new ShardLeader({
-    group: 1,
-    services,
-    timers,
-    keepAlive: keepProcessAlive,
-    leaderWaitMs: 1,
-  });
-  const read = leader.read.bind(leader);
-  leader.read = (work) => read(work).finally(() => waits++);
-  assert.equal([await readNear(leader, [key]).catch(codeOf), waits], ['THEMIS_UNAVAILABLE', 1]);
-  leader.close();
-});
-
-test('a read does not fail with a request for the leader that began long before it', async () => {
+test('a read without a fresh proof waits for none, and one request renews it', async () => {
   const clock = new ManualClock();
   const requests: Deferred<number>[] = [];
-  const leader = new ShardLeader({
-    group: 1,
-    services: () => [],
-    timers,
-    keepAlive: keepProcessAlive,
-    leaderWaitMs: 1,
-  });
-  leader.read = () => {
+  const read = () => {
     const request = new Deferred<number>();
     requests.push(request);
-    return request.promise as never;
+    return request.promise;
   };
-  const proofs = new VersionProofs(leader, clock);
-  const read = () => proofs.within(1_000).catch(codeOf);
-  const early = [read(), read()];
-  clock.advance(900);
-  const late = read();
+  const proofs = new VersionProofs({ read } as never, clock);
+  const settled = () => pause(timers, 1);
+  assert.equal([proofs.within(1_000), proofs.within(1_000), requests.length], [null, null, 1]);
   requests[0]?.reject(new ThemisError('THEMIS_UNAVAILABLE', 'No leader.'));
+  await settled();
+  assert.is(proofs.within(1_000), null);
+  clock.advance(400);
   requests[1]?.resolve(7);
-  assert.equal(await Promise.all(early), ['THEMIS_UNAVAILABLE', 'THEMIS_UNAVAILABLE']);
-  assert.equal([await late, requests.length], [{ kind: 'applied', from: 7 }, 2]);
-  leader.close();
+  await settled();
+  clock.advance(600);
+  assert.equal(proofs.within(1_000), { kind: 'applied', from: 7 });
+  clock.advance(1);
+  assert.equal([proofs.within(1_000), requests.length], [null, 3]);
 });
 
 for (const role of ['follower', 'leader'] as const) {

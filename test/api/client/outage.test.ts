@@ -40,6 +40,7 @@ class Outage extends VirtualTime {
   relayed = 0;
   /** The far ends of connections that wait for a silent address. */
   readonly #waiting: [number, FramePort][] = [];
+  readonly #served: FramePort[] = [];
   readonly #nodes = numbers.map((node) => {
     const engine = { takeSnapshot: async (): Promise<void> => void this.snapshots.push(node) };
     const service = { confirm: () => this.after(10).then(() => 1) };
@@ -70,6 +71,10 @@ class Outage extends VirtualTime {
   /** As the timeout of a handshake does. */
   breakWaiting(): void {
     for (const [, far] of this.#waiting.splice(0)) far.end();
+  }
+
+  breakServed(): void {
+    for (const far of this.#served.splice(0)) far.end();
   }
 
   resume(): void {
@@ -120,6 +125,7 @@ class Outage extends VirtualTime {
   }
 
   #serve(node: number, far: FramePort): void {
+    this.#served.push(far);
     must(this.#nodes[node - 1], 'there are three nodes').serve(far, noGuard);
   }
 
@@ -143,9 +149,10 @@ const callers: Record<string, (outage: Outage) => RemoteShard[]> = {
   },
 };
 
-/** Each node has been reached at its address, and the connections have ended for want of calls. */
+/** Each node has been reached at its address, and the connections have ended. */
 async function reachOnce(outage: Outage, shards: readonly RemoteShard[]): Promise<RemoteShard> {
   await outage.until(Promise.all(shards.map((shard) => shard.confirm())));
+  outage.breakServed();
   await outage.pass(3 * limits.clientIdleMs);
   return must(shards[0], 'there are three nodes');
 }

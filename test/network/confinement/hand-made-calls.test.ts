@@ -148,6 +148,10 @@ test('no row that scans sends the key after the sublevel', async () => {
       return next(cursor);
     },
     scanShards: (cursor) => firstPage(caller.call(methods.scanShards, shard, cursor, ranges)),
+    trackScan: (cursor) => {
+      const scan = { range, count: 10, version: null };
+      return firstPage(caller.call(methods.trackScan, shard, cursor, 0, null, scan));
+    },
   };
   for (const [name, { confined }] of Object.entries(methods)) {
     if (confined !== 'scan') continue;

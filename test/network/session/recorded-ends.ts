@@ -192,7 +192,9 @@ function commits(recorder: Recorder): never {
   ];
   return recorder.stub('commits', {
     ...Object.fromEntries(silent.map((name) => [name, gives()])),
-    track: async ({ keys }: { keys: Buffer[] }) => ({ ...head, values: await read(keys) }),
+    track: async ({ keys, scan }: { keys: Buffer[]; scan?: object }) => {
+      return { ...head, values: await read(keys), ...(scan && { cursor: cursor(recorder) }) };
+    },
     takeTurn: gives(6),
     areCommitted: flags,
     areStaged: flags,
@@ -342,7 +344,6 @@ export function stubbedNode(recorder: Recorder): (port: FramePort) => void {
 
 /** A whole store. */
 export function stubbedStore(recorder: Recorder): (port: FramePort) => void {
-  const pinned = recorder.stub('pinned', { iterate: () => cursor(recorder), release: ignores });
   const turn = recorder.stub('turn', { ticket: 6, leave: ignores });
   const servedLeaders = recorder.stub('leaders', {
     queues: recorder.stub('queues', {
@@ -351,7 +352,6 @@ export function stubbedStore(recorder: Recorder): (port: FramePort) => void {
       hasWaiterOn: () => true,
     }),
     confirmReads: gives(),
-    pin: async () => pinned,
     takeTurn: async () => turn,
     commit: async ({ onVersion }: AttemptCommit) => onVersion?.(300),
   });

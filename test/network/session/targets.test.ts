@@ -86,7 +86,7 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   repair: '<a>',
   holdLocalTurn: '<a>',
   holdTurn: '<a> {gte:<a>}',
-  openPinnedCursor: '{gte:<a> lt:<z> reverse:true}',
+  trackScan: '{gte:<a> lt:<z> reverse:true}',
   confirmTracked: '<a> {gte:<a>}',
   commitAtOwner: 'transaction:"" <a> {gte:<a>} <b> ticket:6',
   outlastExpiries: '{gte:<a>}',

@@ -290,12 +290,11 @@ const storeSteps: Steps = {
     const leaders = shardsBehind(caller);
     const leave = await takeLocalTurn(caller, ['a']);
     const turn = await leaders.takeTurn(0, { keys: ['a'], spans: [span] });
-    const scanned = await scan((await leaders.pin(0)).iterate(range, 5));
     await leaders.confirmReads(0, tracked);
     await leaders.commit({ protocol: 'percolator', parts: [{ ...part, shard: 0 }], hasTurn: true });
     turn?.leave();
     leave();
-    return [turn?.ticket, scanned];
+    return turn?.ticket;
   },
   'scan of keys': () => scan(store.iterate({ keysOnly: true })),
 };
@@ -326,6 +325,12 @@ const expirySteps: Steps = {
     return coordinator.commit({ name: 'd', protocol: 'two-phase', parts, deadlines });
   },
   outlast: () => commits.outlast(held),
+  'track a scan': async () => {
+    const scanned = { span, scan: { range, count: 1, version: 300 } };
+    const request = { ...scanned, keys: [], withVersions: false, keepMs: 2_000, wallMs: 5 };
+    const { cursor, ...read } = await commits.track(request);
+    return [read, cursor && (await scan(cursor))];
+  },
 };
 
 const versionSteps: Steps = {

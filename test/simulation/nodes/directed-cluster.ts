@@ -34,7 +34,8 @@ interface Chosen extends Partial<MachineDeps> {
       Pick<
         MachineDeps['swarm'],
         'nodes' | 'zones' | 'nodeLostMs' | 'leadingLast' | 'snapshotLogBytes'
-      >
+      > &
+      Pick<MachineDeps['swarm'], 'delayMaxMs' | 'syncMaxMs' | 'computeMaxMs'>
   >;
 }
 

@@ -170,6 +170,37 @@ for (const seed of [1, 2, 3, 4]) {
     }));
 }
 
+test('scans that begin while all nodes restart under writes go on at the new leaders', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const { db } = cluster;
+    const { timers } = lifeOf(cluster, 'readers');
+    fill(cluster);
+    const scans = [
+      () => db.iterator().all(),
+      () => db.iterator({ gt: '{a}1', lt: '{a}9' }).all(),
+      () => db.count(),
+      () => db.transaction((tx) => tx.iterator({ gt: '{a}1', lt: '{a}2' }).all()),
+      async () => {
+        await using iterator = iteratorOf(db, {});
+        while ((await iterator.nextv(50)).length > 0) await pause(timers, 20);
+      },
+      async () => {
+        await using snapshot = db.snapshot();
+        await iteratorOf(db, { snapshot }).all();
+      },
+    ];
+    const failures: string[] = [];
+    const endWrites = write(cluster);
+    const endScans = cluster.repeat(scans.length, async (loop) => {
+      await must(scans[loop], 'a scan')().catch((error) => failures.push(`${loop}: ${error}`));
+      await pause(timers, 30);
+    });
+    restartAll(cluster);
+    endWrites();
+    endScans();
+    assert.deepEqual(failures, []);
+  }));
+
 test('a moved snapshot keeps TTLs, large values, and its start for a watch', () =>
   DirectedCluster.with(1, (cluster) => {
     const { db } = cluster;

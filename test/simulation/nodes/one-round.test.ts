@@ -95,7 +95,7 @@ test('the save of a record takes one round of the log: a sync at each node', asy
   });
 });
 
-test('only a small transaction that has read no range commits in one round', async () => {
+test('only a small transaction commits in one round', async () => {
   await onNodes(3, 4, (site) => {
     const { db, answer } = site;
     const [a, b] = keysOfTwoShards(site, 'written/');
@@ -119,7 +119,7 @@ test('only a small transaction that has read no range commits in one round', asy
       isStaged((tx) => tx.get(beside)),
       'a key that is only read',
     );
-    assert.not(
+    assert.ok(
       isStaged((tx) =>
         tx
           .keys(range)
@@ -132,30 +132,37 @@ test('only a small transaction that has read no range commits in one round', asy
   });
 });
 
-test('a transaction with a turn takes two phases if it only reads a key', async () => {
-  await onNodes(3, 4, (site) => {
-    const { db, answer } = site;
-    const [read, written] = keysOfTwoShards(site, 'turn/');
-    let [hasTurn, staged] = [false, 0];
-    const ends = [
-      spyOn(LeaderTurns.prototype, 'take', () => {
-        hasTurn = true;
-      }),
-      spyOn(Participant.prototype, 'stage', () => staged++),
-    ];
-    const conflictUntilTurn = async (tx: Transaction): Promise<void> => {
-      await tx.get(read);
-      if (!hasTurn) await site.store.put(Buffer.from(read), Buffer.from('v'));
-      await tx.put(written, 'v');
-    };
-    try {
-      answer(() => db.transaction(conflictUntilTurn));
-    } finally {
-      for (const end of ends) end();
-    }
-    assert.equal({ hasTurn, staged }, { hasTurn: true, staged: 0 });
+const onlyReads: Record<string, (tx: Transaction, key: string) => Promise<unknown>> = {
+  key: (tx, key) => tx.get(key),
+  range: (tx, key) => tx.keys({ gte: key, lte: key }).all(),
+};
+
+for (const [name, onlyRead] of Object.entries(onlyReads)) {
+  test(`a transaction with a turn takes two phases if it only reads a ${name}`, async () => {
+    await onNodes(3, 4, (site) => {
+      const { db, answer } = site;
+      const [read, written] = keysOfTwoShards(site, 'turn/');
+      let [hasTurn, staged] = [false, 0];
+      const ends = [
+        spyOn(LeaderTurns.prototype, 'take', () => {
+          hasTurn = true;
+        }),
+        spyOn(Participant.prototype, 'stage', () => staged++),
+      ];
+      const conflictUntilTurn = async (tx: Transaction): Promise<void> => {
+        await onlyRead(tx, read);
+        if (!hasTurn) await site.store.put(Buffer.from(read), Buffer.from('v'));
+        await tx.put(written, 'v');
+      };
+      try {
+        answer(() => db.transaction(conflictUntilTurn));
+      } finally {
+        for (const end of ends) end();
+      }
+      assert.equal({ hasTurn, staged }, { hasTurn: true, staged: 0 });
+    });
   });
-});
+}
 
 test('concurrent transfers lose no update', async () => {
   await onNodes(3, 4, (site) => {

@@ -26,6 +26,7 @@ export interface ClientProcessDeps {
   readonly places: readonly string[];
   /** The option of `connect`. */
   readonly timeoutMs?: number | undefined;
+  readonly readPreference?: 'nearest' | undefined;
   readonly note: (what: string) => void;
   /** Nobody answers the users of the process any more. */
   readonly lost: () => void;
@@ -88,7 +89,7 @@ export class SimClientProcess {
   }
 
   #open(life: SimLife): void {
-    const { places, kernel, random, land, timeoutMs, note, fail } = this.#deps;
+    const { places, kernel, random, land, timeoutMs, readPreference, note, fail } = this.#deps;
     const { clock, timers } = life;
     const machine = {
       kernel,
@@ -102,7 +103,8 @@ export class SimClientProcess {
       calls: nodeJsonCalls(),
       dial: land.dialOf(life),
     };
-    openClientStore(places, { insecure: true, timeoutMs }, connectMs, machine).then(
+    const options = { insecure: true, timeoutMs, readPreference };
+    openClientStore(places, options, connectMs, machine).then(
       (store) => {
         if (this.#life !== life) return;
         note(`${this.name} is connected`);

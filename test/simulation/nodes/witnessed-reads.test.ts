@@ -117,6 +117,46 @@ for (const [name, read] of Object.entries(keyReads)) {
     }));
 }
 
+const overShards = Array.from({ length: 12 }, (_, at) => `spread${at}`);
+
+test('getMany over shards does not return the values of a deposed leader', () =>
+  withShards(4, (cluster) => {
+    const writer = secondClient(cluster);
+    const write = () => writer.put(Buffer.from('spread0'), Buffer.from('new'));
+    const read = () => cluster.db.getMany(overShards);
+    assert.equal(readAtDeposed(cluster, write, read)[0], 'new');
+  }));
+
+test('getMany over shards needs a round only for a key that was written or has expired', () =>
+  withShards(4, (cluster) => {
+    const { db } = cluster;
+    const read = (key: string) => db.getMany([key, ...overShards]).then(([value]) => value);
+    cluster.wait(Promise.all([db.put('quiet', '1'), db.put('brief', '1', { ttlMs: 1_000 })]));
+    chooseWitnesses(cluster, () => read('brief'));
+    cluster.pass(1_000);
+    cluster.wait(db.put('written', '1'));
+    isolateLeader(cluster);
+    const calls = ['quiet', 'written', 'brief'].map(read);
+    assert.deepEqual(
+      calls.map((call) => endsSoon(cluster, call)),
+      [true, false, false],
+    );
+    assert.deepEqual(cluster.wait(Promise.all(calls)), ['1', '1', undefined]);
+  }));
+
+test('a scan in a transaction shows no write that its earlier read of the shard has missed', () =>
+  withOneShard((cluster) => {
+    const writer = cluster.wait(publicStoreOf(secondClient(cluster), cluster.run.scheduler));
+    const both = ['a', 'b'].map((key) => ({ type: 'put', key, value: '1' }) as const);
+    let runs = 0;
+    const seen = cluster.db.transaction(async (tx) => {
+      const first = await tx.get('a');
+      if (runs++ === 0) await writer.batch(both);
+      return [first, ...(await tx.values({ gte: 'b', lt: 'c' }).all())];
+    });
+    assert.deepEqual(cluster.wait(seen), ['1', '1']);
+  }));
+
 function booksOf(db: DirectedCluster['db']) {
   const schema = typed<{ id: number; shelf: string }>();
   return db.collection('books', { schema, key: ['id'], indexes: { byShelf: ['shelf'] } });

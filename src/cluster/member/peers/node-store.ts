@@ -96,13 +96,12 @@ export class NodeStore extends RoutedStore {
       shard,
       () => new VersionProofs(this.routeTo(shard).leader, clock),
     );
+    const at = proofs.within(maxStalenessMs);
     try {
-      const [value] = await own.getMany([key], await proofs.within(maxStalenessMs));
-      return value;
+      if (at !== null) return (await own.getMany([key], at))[0];
     } catch (error) {
-      // Without a leader, asking it would only wait a second time.
-      if (!isThemisError(error) || error.code === 'THEMIS_UNAVAILABLE') throw error;
-      return this.get(key);
+      if (!isThemisError(error)) throw error;
     }
+    return this.get(key);
   }
 }

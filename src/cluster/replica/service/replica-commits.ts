@@ -5,10 +5,12 @@ import {
   isNeverLogged,
   lockedKeysOf,
   type ShardCommits,
+  type TrackedRead,
   type TransactionShard,
   trackedRead,
   unchangedCheck,
 } from '../../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../../runtime/base/index.ts';
 
 export interface ReplicaCommitsDeps {
   /** Throws THEMIS_NOT_LEADER. */
@@ -17,6 +19,8 @@ export interface ReplicaCommitsDeps {
   readonly ownShard: () => TransactionShard;
   /** Runs `work` at the leader, and rejects if leadership is lost meanwhile. */
   readonly atLeader: <T>(work: (shard: TransactionShard) => Promise<T>) => Promise<T>;
+  /** Counts the pages of the cursor that `read` opens. */
+  readonly scanned: (range: KeyRange, read: () => Promise<TrackedRead>) => Promise<TrackedRead>;
   /** Counts a read of these keys as a call. */
   readonly counted: <T>(keys: readonly Uint8Array[], read: () => Promise<T>) => Promise<T>;
 }
@@ -26,6 +30,7 @@ export function replicaCommits(deps: ReplicaCommitsDeps): ShardCommits {
   return {
     track: (request) => {
       const read = () => trackedRead(ownShard, request);
+      if (request.scan !== undefined) return deps.scanned(request.scan.range, () => atLeader(read));
       // A request for versions follows a read or belongs to a conditional write, so it is no call.
       return atLeader(() => (request.withVersions ? read() : counted(request.keys, read)));
     },

@@ -121,6 +121,7 @@ export class ReplicaService implements ShardService {
       shard: () => this.#serving().store.transactionShard,
       ownShard: () => this.transactionShard(),
       atLeader: (work) => this.#atLeader(({ store }) => work(store.transactionShard)),
+      scanned: (range, read) => this.#scanned(range, read),
       counted: (keys, read) => this.#calls.tracked(keys, read),
     });
   }
@@ -348,14 +349,22 @@ export class ReplicaService implements ShardService {
   }
 
   openRange(request: RangeRequest): Promise<OpenedRange> {
-    const { client } = this.#calls;
-    return this.#atLeader(async (replica) => {
-      this.#check(replica.territory.generation);
-      const { cursor, ...opened } = await openRange(replica, request);
-      if (cursor === null) return { ...opened, cursor };
-      const own = readThrough(cursor, (read) => this.#ofHolder(replica, read));
-      return { ...opened, cursor: this.#calls.scanned(request.range, own, client) };
+    return this.#scanned(request.range, () => {
+      return this.#atLeader(() => openRange(this.#owning(), request));
     });
+  }
+
+  /** Meters the pages of the cursor that `open` returns, and maps their errors. */
+  async #scanned<Opened extends { readonly cursor?: StoreCursor | null }>(
+    range: KeyRange,
+    open: () => Promise<Opened>,
+  ): Promise<Opened> {
+    const { client } = this.#calls;
+    const replica = this.#serving();
+    const opened = await open();
+    if (!opened.cursor) return opened;
+    const own = readThrough(opened.cursor, (read) => this.#ofHolder(replica, read));
+    return { ...opened, cursor: this.#calls.scanned(range, own, client) };
   }
 
   isUnchanged(request: RangeRequest): boolean {

@@ -51,9 +51,8 @@ export class HeldVersion implements HeldShard {
     return this.service.getMany(keys, pointAt(await this.#held), keysOnly);
   }
 
-  /** `wallMs`: see ReadPoint. */
-  iterate(range: KeyRange, wallMs?: number): StoreCursor {
-    const at = (version: number) => this.service.iterate(range, { kind: 'held', version, wallMs });
+  iterate(range: KeyRange): StoreCursor {
+    const at = (version: number) => this.service.iterate(range, pointAt(version));
     return typeof this.#held === 'number' ? at(this.#held) : new WaitingCursor(this.#held.then(at));
   }
 

@@ -20,8 +20,6 @@ interface Proof {
  * A proof is renewed after this share of the staleness bound, so replicas have time to apply it.
  */
 const renewalShare = 0.5;
-/** A read joins a request up to this age; an older request would time out too early for it. */
-const sharedMs = 50;
 
 /** Invariant: the proofs are in the order of their requests. */
 export class VersionProofs {
@@ -31,44 +29,30 @@ export class VersionProofs {
    * The last two proofs. The older is preferred while it is fresh: more replicas have applied it.
    */
   #proofs: readonly Proof[] = [];
-  /** The newest request that has not ended. */
-  #asking: { readonly askedMs: number; readonly version: Promise<number> } | null = null;
+  #isAsking = false;
 
   constructor(leader: ShardLeader, clock: Clock) {
     this.#leader = leader;
     this.#clock = clock;
   }
 
-  /** A read at this point sees every write that was acknowledged `maxStalenessMs` before the call. */
-  async within(maxStalenessMs: number): Promise<ReadPoint> {
+  /**
+   * A read at this point sees every write that was acknowledged `maxStalenessMs` before the call.
+   * Null without a fresh proof: a read at the leader is faster than a wait for the next proof.
+   */
+  within(maxStalenessMs: number): ReadPoint | null {
     const nowMs = this.#clock.monotonicMs();
+    const ageMs = nowMs - (this.#proofs.at(-1)?.askedMs ?? Number.NEGATIVE_INFINITY);
+    if (ageMs >= maxStalenessMs * renewalShare && !this.#isAsking) void this.#renew(nowMs);
     const fresh = this.#proofs.find(({ askedMs }) => nowMs - askedMs <= maxStalenessMs);
-    if (fresh === undefined) {
-      const asking = this.#asking;
-      const isShared =
-        asking !== null && nowMs - asking.askedMs <= Math.min(maxStalenessMs, sharedMs);
-      return { kind: 'applied', from: await (isShared ? asking.version : this.#ask(nowMs)) };
-    }
-    const newestMs = (this.#proofs.at(-1) ?? fresh).askedMs;
-    if (nowMs - newestMs >= maxStalenessMs * renewalShare && this.#asking === null) {
-      this.#ask(nowMs).catch(harmless('reads that wait for it get the error'));
-    }
-    return { kind: 'applied', from: fresh.version };
+    return fresh === undefined ? null : { kind: 'applied', from: fresh.version };
   }
 
-  #ask(askedMs: number): Promise<number> {
-    const version = this.#confirm(askedMs).finally(() => {
-      if (this.#asking?.version === version) this.#asking = null;
-    });
-    this.#asking = { askedMs, version };
-    return version;
-  }
-
-  async #confirm(askedMs: number): Promise<number> {
-    const version = await this.#leader.read((service) => service.confirm());
-    const newest = this.#proofs.slice(-1);
-    if (newest.every((proof) => proof.askedMs <= askedMs))
-      this.#proofs = [...newest, { askedMs, version }];
-    return version;
+  async #renew(askedMs: number): Promise<void> {
+    this.#isAsking = true;
+    const confirmed = this.#leader.read((service) => service.confirm());
+    const version = await confirmed.catch(harmless('reads at the leader report the cause'));
+    if (version !== undefined) this.#proofs = [...this.#proofs.slice(-1), { askedMs, version }];
+    this.#isAsking = false;
   }
 }

@@ -6,9 +6,10 @@ import {
   type UnfinishedTransactions,
   unfinishedOver,
 } from '../../../protocols/transaction/index.ts';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
 import type { Timers } from '../../../runtime/io/index.ts';
-import type { ShardService } from '../../../store/contract/index.ts';
+import { readThrough } from '../../../storage/state/index.ts';
+import { closeRange, type ShardService } from '../../../store/contract/index.ts';
 import type { ShardLeader } from './shard-leader.ts';
 
 export function unfinishedAt(
@@ -60,7 +61,17 @@ export function routedCommits(
     return once((service) => leader.unlessDeposed(service, work(service)), notPrepared);
   };
   return {
-    track: (request) => leader.read(({ commits }) => commits.track(request)),
+    track: (request) => {
+      if (request.scan === undefined) return leader.read(({ commits }) => commits.track(request));
+      return leader.call(async (service) => {
+        const { cursor, ...read } = await service.commits.track(request);
+        const own = must(cursor, 'a scan has a cursor');
+        return {
+          ...read,
+          cursor: readThrough(own, (step) => leader.unlessDeposed(service, step())),
+        };
+      }, closeRange);
+    },
     takeTurn: (keys) => leader.call(({ commits }) => commits.takeTurn(keys)),
     leaveTurn: (ticket) => leader.call(({ commits }) => commits.leaveTurn(ticket)),
     checkReads: (reads) => leader.read(({ commits }) => commits.checkReads(reads)),

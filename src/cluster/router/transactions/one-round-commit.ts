@@ -8,7 +8,7 @@
  *
  * Invariants:
  * - Every shard logs a part, also a shard that was only read, under the ballot of its lock.
- * - If some key is only read, a shard logs its part only if no cut has paused it since its lock.
+ * - With read-only keys or ranges, a shard logs its part only if no cut paused it since its lock.
  */
 
 import {
@@ -47,7 +47,7 @@ export function commitAtOneLeader(
   inTwoPhases: () => Promise<void>,
 ): Promise<void> | null {
   const first = must(parts[0], 'a commit has a part');
-  if (protocol !== 'two-phase' || parts.some(hasReadRanges)) return null;
+  if (protocol !== 'two-phase') return null;
   if (commandBytesOf(first.operations) > limits.oneRoundBytesMax) return null;
   const nodes = routeTo(first.shard).leader.services.map(({ node }) => node);
   const led: LedPart[] = [];
@@ -68,13 +68,9 @@ export function commitAtOneLeader(
   return commitWhenFree(name, led, inTwoPhases);
 }
 
-function hasReadRanges({ reads }: NumberedPart): boolean {
-  return (reads.tracked?.spans.length ?? 0) > 0;
-}
-
 function hasReadOnlyKeys({ keys }: LedPart): boolean {
   const [first] = keys.reads.keys;
-  return first !== undefined;
+  return first !== undefined || keys.reads.spans.length > 0;
 }
 
 /** Waits for other transactions before it locks anything, so there is no deadlock. */

@@ -2,19 +2,16 @@
 
 import type {
   AttemptCommit,
-  PinnedShard,
   RemoteShards,
   TrackedPoint,
 } from '../../../protocols/transaction/index.ts';
 import { harmless, isThemisError, must, type ThemisError } from '../../../runtime/base/index.ts';
 import type { Clock } from '../../../runtime/io/index.ts';
-import { readBy } from '../../../storage/state/index.ts';
 import type {
   NodeCoordinator,
   ShardService,
   TransactionCommit,
 } from '../../../store/contract/index.ts';
-import { HeldVersion } from '../cuts/held-shard.ts';
 import type { Route, RoutedShards } from '../routes/shard-route.ts';
 import {
   askedOutcome,
@@ -50,7 +47,6 @@ export function routedLeaders(deps: RemoteAttemptsDeps): RemoteShards {
       const tracked = reads.tracked && { ...reads.tracked, keys: [], spans: [] };
       return routeTo(shard).calls.checkReads({ ...reads, tracked });
     },
-    pin: (shard) => pin(routeTo(shard)),
     commit: (transaction, sent) => commit(commitDeps, transaction, sent),
     takeTurn: (shard, keys) => {
       return routeTo(shard).leader.call(async ({ commits }) => {
@@ -66,20 +62,6 @@ export function routedLeaders(deps: RemoteAttemptsDeps): RemoteShards {
         };
       });
     },
-  };
-}
-
-async function pin({ leader }: Route): Promise<PinnedShard> {
-  const held = await leader.call(
-    async (service) => new HeldVersion(service, await service.hold()),
-    (late) => late.release(),
-  );
-  return {
-    iterate: (range, wallMs) => {
-      const cursor = held.iterate(range, wallMs);
-      return readBy(cursor, (count) => leader.unlessDeposed(held.service, cursor.nextv(count)));
-    },
-    release: () => held.release(),
   };
 }
 

@@ -5,7 +5,6 @@ import {
   type AttemptCommit,
   defaultBudget,
   localAttempts,
-  readingWork,
   type ShardLeaders,
   type TransactionOperation,
   TransactionRunner,
@@ -14,7 +13,6 @@ import {
   versionedAttempts,
 } from '../../../protocols/transaction/index.ts';
 import { must } from '../../../runtime/base/index.ts';
-import { limits } from '../../../runtime/config/index.ts';
 import type { Runtime } from '../../../runtime/io/index.ts';
 import type { WriteOperation } from '../../../store/writes/index.ts';
 import type { RouterForm } from '../cuts/cut-taker.ts';
@@ -69,19 +67,4 @@ export function writeBlind(
 ): Promise<void> {
   const commit = (attempt: Attempt) => attempt.commit(operations as TransactionOperation[]);
   return transactions.run({ run: async () => undefined, commit }, defaultBudget);
-}
-
-/** Attempts of a read of several shards; after them a snapshot is cheaper than a retry. */
-const readAttemptsMax = 2;
-
-/** Reads keys of several shards at one point in time, without pausing any of them. */
-export function readTogether(
-  transactions: Transactions,
-  keys: readonly Uint8Array[],
-  keysOnly: boolean,
-): Promise<(Buffer | undefined)[]> {
-  const work = readingWork((attempt) => attempt.getMany(keys, keysOnly));
-  // Longer than the wait for a leader, so that its error is reported instead of a timeout.
-  const timeoutMs = 2 * limits.leaderWaitMs;
-  return transactions.run(work, { timeoutMs, attemptsMax: readAttemptsMax });
 }

@@ -24,6 +24,7 @@ interface CallCarrier {
   halfClose(): void;
   cancel(): void;
   pause(isPaused: boolean): void;
+  setIdle(isIdle: boolean): void;
 }
 
 type ClientCallState =
@@ -89,6 +90,10 @@ export class ClientCall implements FramePort {
 
   resume(): void {
     this.#pause(false);
+  }
+
+  setIdle(isIdle: boolean): void {
+    if (this.#state.kind === 'open') this.#state.connection.setIdle(isIdle);
   }
 
   /** Half-closes the call: the client sends nothing more, but the server still may. */

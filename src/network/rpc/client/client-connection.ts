@@ -41,6 +41,8 @@ export class ClientConnection implements RecordTaker {
   #silence: RunDeadline | null = null;
   /** Consecutive keepalive checks that sent no heartbeat because the connection was idle. */
   #restingLooks = 0;
+  /** It has no call, or a session without calls. */
+  #isIdle = true;
   #isPaused = false;
   #isClosed = false;
 
@@ -76,7 +78,7 @@ export class ClientConnection implements RecordTaker {
 
   begin(call: ClientCall): void {
     this.#call = call;
-    this.#socket.ref();
+    this.setIdle(false);
     this.#writer.write(recordKinds.open, headersBody(call.headers));
   }
 
@@ -102,6 +104,12 @@ export class ClientConnection implements RecordTaker {
     this.#endSilence();
     if (isPaused) this.#socket.pause();
     else this.#socket.resume();
+  }
+
+  setIdle(isIdle: boolean): void {
+    this.#isIdle = isIdle;
+    if (isIdle) this.#socket.unref();
+    else this.#socket.ref();
   }
 
   /** Fails an open call with the reason. */
@@ -144,11 +152,11 @@ export class ClientConnection implements RecordTaker {
 
   #rest(): void {
     this.pause(false);
-    this.#socket.unref();
+    this.setIdle(true);
   }
 
   #skipsLook(): boolean {
-    const isResting = this.#call === null && this.#silence === null;
+    const isResting = this.#isIdle && this.#silence === null;
     return isResting && ++this.#restingLooks < limits.rpcIdleBeatMs / limits.rpcKeepaliveMs;
   }
 

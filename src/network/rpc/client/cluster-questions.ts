@@ -34,7 +34,7 @@ export async function clusterOf(
   wantsWelcome = false,
 ): Promise<KnownCluster> {
   const service = MetadataServiceDefinition;
-  const request = { knownRevision: 0, ...(wantsWelcome && { wantsWelcome }) };
+  const request = { knownRevision: 0, isOnce: true, ...(wantsWelcome && { wantsWelcome }) };
   const options = { ...inTime, signal };
   const answers = channel.list(service, service.methods.watchCluster, request, options);
   for await (const { revision, level, clusterId, nodes, shards, welcome, isRestoring } of answers) {

@@ -36,6 +36,7 @@ export function metadataService(handlers: MetadataHandlers): Method[] {
         const cluster = clusterMessage(topology);
         if (welcome === 'restoring') yield { ...cluster, isRestoring: true };
         else yield { ...cluster, ...(welcome && { welcome: welcomeMessage(welcome) }) };
+        if (request.isOnce === true) return;
       }
     }),
     unary(service, introduceMethod, (other) => handlers.introduce(other)),

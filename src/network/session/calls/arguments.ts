@@ -189,6 +189,7 @@ export const command = argument(commands.command, ({ steps }) => {
 export const trackRequest = argument(tracked.trackRequest, ({ keys, span }) => {
   return [...keys.map(keyTarget), ...(span === null ? [] : [spanTarget(span)])];
 });
+export const trackedScan = argument(tracked.trackedScan, ({ range }) => [rangeTarget(range)]);
 export const reads = argument(t.reads, readTargets);
 export const turnKeys = argument(t.turnKeys, keyAndSpanTargets);
 export const ticket = argument(varint, (name) => named('ticket', name));

@@ -330,7 +330,7 @@ export interface FirstPage<Page> {
 
 const cursorState = oneOf(['refused', 'whole', 'open'], 'The state of the cursor is unknown.');
 
-function withFirstPage<Head>(head: Codec<Head>) {
+export function withFirstPage<Head>(head: Codec<Head>) {
   return answerOf<Head & FirstPage<StoreEntry[]>, Head & FirstPage<Uint8Array>>({
     write: (body, answer) => {
       head.write(body, answer);

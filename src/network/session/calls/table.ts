@@ -54,7 +54,7 @@ import { commandAnswer, commandOutcome, commandSession } from './command-codecs.
 import * as t from './commit-codecs.ts';
 import * as j from './join-codecs.ts';
 import { comparisonRequest } from './json-codecs.ts';
-import { trackedRead } from './tracked-read-codecs.ts';
+import { trackedPage, trackedRead } from './tracked-read-codecs.ts';
 
 /** The interfaces of a shard that rows bind to: ShardService, its ShardCommits and its SlotMoves. */
 export type ServiceName = 'shard' | 'commits' | 'moves';
@@ -193,7 +193,7 @@ export const methods = {
   stat: row(3, read.inside, [shard, a.lastKeyView], orDone(undefined, jsonAnswer<ValueLayout>())),
   /** The flag marks the hold of a backup; nodes ignore it. */
   hold: row(4, read.open, [shard, resource, lastFlag], aNumber),
-  /** The last argument is the `wallMs` of a held point. */
+  /** The last argument is the `wallMs` of a held point. Only 0.6.0 sends it. */
   openCursor: row(5, read.scan, [shard, resource, point, range, a.lastNumber], done, atPoint(2)),
   /** A count, and a key to seek first. */
   nextEntries: row(20, read.open, [resource, a.number, a.seekKey], c.cursorPage, usesPin),
@@ -217,8 +217,6 @@ export const methods = {
 
   // Transactions of a whole store, beside `trackReads` and `checkTracked`: see ShardLeaders.
   confirmTracked: row(110, owner, [shard, a.reads], done),
-  /** The last argument is the time by which values count as expired. */
-  openPinnedCursor: row(111, owner, [shard, resource, range, a.lastNumber], done),
   /** `takeTurn` for as long as the resource is open. */
   holdTurn: row(112, owner, [shard, resource, a.turnKeys], aNumberOrNull),
   /** A local turn on the keys, for as long as the resource is open. */
@@ -332,6 +330,16 @@ export const methods = {
     beforeKeys: [shard],
     binds: 'commits.track',
   }),
+  /** `trackReads` with a scan, after its `keepMs` and `wallMs`. */
+  trackScan: row(
+    183,
+    read.scan,
+    [shard, resource, a.number, a.numberOrNull, a.trackedScan],
+    trackedPage,
+    {
+      load: 'read',
+    },
+  ),
   checkTracked: row(121, read.inside, [shard, a.reads], done, {
     binds: 'commits.checkReads',
   }),

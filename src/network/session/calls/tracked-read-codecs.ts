@@ -6,6 +6,7 @@
 import {
   keySpan,
   type TrackedRead,
+  type TrackedScan,
   type TrackRequest,
   type ValueRead,
 } from '../../../protocols/transaction/index.ts';
@@ -17,9 +18,18 @@ import {
   flag,
   orNull,
   varint,
+  varintOrNull,
 } from '../../../runtime/codec/index.ts';
 import { answerOf } from '../../frames/index.ts';
-import { keys, keysOnly, readValues, trackedPoint, writeValues } from './codecs.ts';
+import {
+  keys,
+  keysOnly,
+  range,
+  readValues,
+  trackedPoint,
+  withFirstPage,
+  writeValues,
+} from './codecs.ts';
 
 /** The version and expiry of each key, and then the values. */
 function writeValueReads(body: BodyWriter, all: readonly ValueRead[]): void {
@@ -65,12 +75,15 @@ const flaggedPoint: Codec<TrackedRead['point']> = {
   },
 };
 
-const trackedHead = fields<Omit<TrackedRead, 'values'>>({
+const trackedHead = fields<Omit<TrackedRead, 'values' | 'cursor'>>({
   point: flaggedPoint,
   since: varint,
   wallMs: varint,
   lapsedMs: varint,
 });
+
+export const trackedScan = fields<TrackedScan>({ count: varint, version: varintOrNull, range });
+export const trackedPage = withFirstPage(trackedHead);
 
 export const trackedRead = answerOf<TrackedRead, TrackedRead>({
   write: (body, read) => {

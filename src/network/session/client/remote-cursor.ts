@@ -1,6 +1,11 @@
-/** A cursor at the other end of a connection; a scan requests each page ahead of time. */
+/**
+ * A cursor at the other end of a connection. A scan keeps a window of pages in flight, each of
+ * `limits.messagePartBytes` at most. While the reader waits for pages, the window is twice what the
+ * link delivers in the time of the fastest page. So few pages queue ahead of other calls.
+ */
 
-import { harmless } from '../../../runtime/base/index.ts';
+import type { TrackedRead, TrackRequest } from '../../../protocols/transaction/index.ts';
+import { harmless, type KeyRange, must } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import {
   BlobReference,
@@ -8,20 +13,28 @@ import {
   type StoreEntry,
   skipByReading,
 } from '../../../storage/state/index.ts';
+import { ListCursor } from '../../../store/scans/index.ts';
 import type { Caller } from '../../frames/index.ts';
 import { keepResource } from '../calls/binding.ts';
+import type { FirstPage } from '../calls/codecs.ts';
 import { methods } from '../calls/table.ts';
 
 /** Reads of at least this many entries count as a scan. */
 const scanEntriesMin = 100;
-const grownEntriesMax = 1_024;
+const pageEntriesMax = 4_096;
 /** Entries that one call counts. It must end soon, also if they come from a disk. */
 const skippedEntriesMin = 32_768;
 
 /** The connection whose cursor keeps a large value from being deleted. */
 export const holdersOfBlobs = new WeakMap<BlobReference, Caller>();
 
-/** Invariants: at most one page is read ahead. `seek` discards it, and all buffered entries. */
+interface AskedPage {
+  readonly entries: Promise<StoreEntry[]>;
+  /** The pages that the link delivers in the time of the fastest; null until this one arrives. */
+  capacity: number | null;
+}
+
+/** Invariant: `seek` discards the pages in flight, and all buffered entries. */
 export class RemoteCursor implements StoreCursor {
   readonly opened: Promise<void>;
   readonly #caller: Caller;
@@ -29,15 +42,17 @@ export class RemoteCursor implements StoreCursor {
   readonly #release: () => void;
   #target: Uint8Array | null = null;
   /** Entries that were received and not yet returned. */
-  #entries: StoreEntry[] = [];
-  /** The page that is read ahead. */
-  #ahead: Promise<StoreEntry[]> | null = null;
-  /** The count of the page that was last read ahead. */
-  #aheadCount = 0;
+  #entries: StoreEntry[];
+  #asked: AskedPage[] = [];
+  /** The pages to keep in flight, and the entries that the last page has asked for. */
+  #window = 2;
+  #pageEntries = 0;
+  #fastestMs = Number.POSITIVE_INFINITY;
   #isCounted = false;
 
   /** `opened` is the call that opens the cursor under this number. */
-  constructor(caller: Caller, number: number, opened: Promise<void>) {
+  constructor(caller: Caller, number: number, opened: Promise<void>, first: StoreEntry[] = []) {
+    this.#entries = first;
     this.#caller = caller;
     this.#number = number;
     this.opened = opened;
@@ -45,24 +60,20 @@ export class RemoteCursor implements StoreCursor {
     opened.catch(harmless('`nextv` awaits it'));
   }
 
-  /** Sets the first entries, which came with the answer to `scanShards`. */
-  from(entries: StoreEntry[]): this {
-    this.#entries = entries;
-    return this;
-  }
-
   async nextv(count: number): Promise<StoreEntry[]> {
     if (this.#entries.length === 0) {
-      const page = this.#ahead ?? this.#ask(count);
-      const isFirst = this.#ahead === null;
-      const isScan = count >= scanEntriesMin;
+      const isFirst = this.#asked.length === 0;
+      const page = this.#asked.shift() ?? this.#ask(count);
+      const isAwaited = page.capacity === null;
       // The second page is requested with the first, so that a short scan takes one round trip.
-      this.#ahead = isScan && isFirst ? this.#askAhead(count) : null;
-      [, this.#entries] = await Promise.all([this.opened, page]);
+      if (isFirst) this.#readAhead(count);
+      [, this.#entries] = await Promise.all([this.opened, page.entries]);
       for (const [, value] of this.#entries) {
         if (value instanceof BlobReference) holdersOfBlobs.set(value, this.#caller);
       }
-      if (isScan && !isFirst && this.#entries.length > 0) this.#ahead = this.#askAhead(count);
+      const most = isAwaited ? limits.scanWindowPages : this.#window;
+      this.#window = Math.min(most, Math.round(2 * (page.capacity ?? 0)) || 1);
+      if (this.#entries.length > 0) this.#readAhead(count);
     }
     if (this.#entries.length <= count) {
       const entries = this.#entries;
@@ -74,7 +85,7 @@ export class RemoteCursor implements StoreCursor {
 
   async skip(): Promise<number> {
     if (this.#isCounted) return 0;
-    if (this.#ahead !== null) return skipByReading(this);
+    if (this.#asked.length > 0) return skipByReading(this);
     const counted = this.#caller.call(methods.skipEntries, this.#number, skippedEntriesMin);
     const [, count] = await Promise.all([this.opened, counted]);
     this.#isCounted = count < skippedEntriesMin;
@@ -84,26 +95,67 @@ export class RemoteCursor implements StoreCursor {
   seek(target: Uint8Array): void {
     this.#target = Uint8Array.from(target);
     this.#entries = [];
-    this.#ahead = null;
+    this.#asked = [];
+    this.#window = 1;
   }
 
   async close(): Promise<void> {
     this.#release();
   }
 
-  #askAhead(count: number): Promise<StoreEntry[]> {
-    // A scan that is read in slices must not pay a round trip for each.
-    const grown = count === limits.sliceKeys ? Math.min(2 * this.#aheadCount, grownEntriesMax) : 0;
-    this.#aheadCount = Math.max(count, grown);
-    const page = this.#ask(this.#aheadCount);
-    page.catch(harmless('the next read awaits it'));
-    return page;
+  #readAhead(count: number): void {
+    while (count >= scanEntriesMin && this.#asked.length < this.#window) {
+      this.#asked.push(this.#ask(Math.max(count, Math.min(2 * this.#pageEntries, pageEntriesMax))));
+    }
   }
 
-  async #ask(count: number): Promise<StoreEntry[]> {
-    const target = this.#target ?? undefined;
-    const page = this.#caller.call(methods.nextEntries, this.#number, count, target);
+  #ask(count: number): AskedPage {
+    const caller = this.#caller;
+    const [target, askedMs] = [this.#target ?? undefined, caller.nowMs()];
     this.#target = null;
+    this.#pageEntries = count;
+    const call = async () => caller.call(methods.nextEntries, this.#number, count, target);
+    const page: AskedPage = { entries: call(), capacity: null };
+    const inFlight = 1 + this.#asked.filter(({ capacity }) => capacity === null).length;
+    page.entries.then(() => {
+      const tookMs = caller.nowMs() - askedMs;
+      this.#fastestMs = Math.min(this.#fastestMs, tookMs);
+      page.capacity = tookMs > 0 ? (inFlight * this.#fastestMs) / tookMs : 0;
+    }, harmless('its read awaits it'));
     return page;
   }
+}
+
+/** Makes a call that opens a cursor under a new number, and is answered with its first page. */
+export async function openWithPage<Head>(
+  caller: Caller,
+  range: KeyRange,
+  open: (number: number) => Promise<Head & FirstPage<StoreEntry[]>>,
+) {
+  const number = caller.newResource();
+  // Keeps the connection from the answer until the cursor has its own pin.
+  const unpin = caller.pin();
+  try {
+    const { state, page, ...head } = await open(number);
+    if (state === 'refused') return { ...head, cursor: null };
+    if (state === 'whole') return { ...head, cursor: new ListCursor(page, range) };
+    const cursor = new RemoteCursor(caller, number, Promise.resolve(), page);
+    return { ...head, cursor, mustMove: async () => caller.call(methods.mustMove, number) };
+  } finally {
+    unpin();
+  }
+}
+
+/** See ShardCommits. */
+export async function trackAt(
+  caller: Caller,
+  shard: number,
+  request: TrackRequest,
+): Promise<TrackedRead> {
+  const { scan, keepMs, wallMs = null } = request;
+  if (scan === undefined) return caller.call(methods.trackReads, shard, request);
+  const { cursor, ...read } = await openWithPage(caller, scan.range, (number) => {
+    return caller.call(methods.trackScan, shard, number, keepMs, wallMs, scan);
+  });
+  return { ...read, values: [], cursor: must(cursor, 'no leader refuses it') };
 }

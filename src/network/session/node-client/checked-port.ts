@@ -73,6 +73,10 @@ export class CheckedPort<Route extends NodeRoute> implements FramePort {
     this.#port?.resume();
   }
 
+  setIdle(isIdle: boolean): void {
+    this.#port?.setIdle?.(isIdle);
+  }
+
   end(): void {
     this.#settle();
     this.#port?.end();

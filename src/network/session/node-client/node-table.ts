@@ -153,8 +153,10 @@ export class NodeTable {
     });
     const remote = new RemoteNode({
       number: node ?? 0,
+      clock,
       timers,
       keepAlive,
+      keepsIdle: mesh === undefined && node !== null,
       connect: () => (lane === 'direct' ? dialer.connectDirect() : dialer.connect()),
       isDetour: () => dialer.checkDetour() || (dialer.isRelayed && isLinked()),
       isRelayed: () => dialer.isRelayed,

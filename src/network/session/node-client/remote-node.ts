@@ -1,17 +1,14 @@
-/**
- * A remote node. The connection is made on demand, and closed when idle, because a socket keeps
- * the process alive.
- */
+/** A remote node. The connection is made on demand. */
 
 import type { ThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
-import type { FramePort, Runtime, TimerHandle } from '../../../runtime/io/index.ts';
+import type { FramePort, TimerHandle } from '../../../runtime/io/index.ts';
 import type { NodeLink } from '../../../store/contract/index.ts';
-import { Caller } from '../../frames/index.ts';
+import { Caller, type CallerDeps } from '../../frames/index.ts';
 import { type Answered, callOf } from '../calls/binding.ts';
 import { methods } from '../calls/table.ts';
 
-export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
+export interface RemoteNodeDeps extends Pick<CallerDeps, 'clock' | 'timers' | 'keepAlive'> {
   readonly number: number;
   readonly connect: () => FramePort;
   /**
@@ -21,7 +18,9 @@ export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
   readonly isDetour?: () => boolean;
   /** Whether the newest connection passes through another node. */
   readonly isRelayed?: () => boolean;
-  /** Called when the connection ends, for whatever reason. */
+  /** An idle connection stays open, unless it is relayed: a relay keeps the process alive. */
+  readonly keepsIdle?: boolean;
+  /** Called when the connection becomes idle, or ends for whatever reason. */
   readonly detached?: () => void;
   /** Called when the connection ends without `close`. */
   readonly lost: (error: ThemisError) => void;
@@ -33,6 +32,8 @@ export class RemoteNode {
   #caller: Caller | null = null;
   /** See Caller. */
   #retired: Caller[] = [];
+  #port: FramePort | null = null;
+  /** Null without a connection, and while it is kept idle. */
   #idleChecks: TimerHandle | null = null;
   #wasIdle = false;
   #isDetour = false;
@@ -74,17 +75,11 @@ export class RemoteNode {
   caller(): Caller {
     this.#wasIdle = false;
     if (this.#isDetour && this.#isIdle) this.#closeCurrent();
-    if (this.#caller !== null && this.#caller.ended === null) return this.#caller;
-    const { connect, timers, keepAlive } = this.#deps;
-    const caller = new Caller(connect(), { timers, keepAlive });
-    this.#caller = caller;
-    caller.onEnd = (error) => {
-      if (this.#caller !== caller) return;
-      this.#retired = [...this.#retired, caller].filter(({ servesPins }) => servesPins);
-      this.#detach();
-      this.#deps.lost(error);
-    };
-    this.#idleChecks = timers.every(limits.clientIdleMs, () => this.#checkIdle());
+    const caller = this.#caller?.ended === null ? this.#caller : this.#connect();
+    if (this.#idleChecks === null) {
+      this.#port?.setIdle?.(false);
+      this.#idleChecks = this.#deps.timers.every(limits.clientIdleMs, () => this.#checkIdle());
+    }
     return caller;
   }
 
@@ -93,14 +88,28 @@ export class RemoteNode {
     this.#closeCurrent();
   }
 
+  #connect(): Caller {
+    this.#port = this.#deps.connect();
+    const caller = new Caller(this.#port, this.#deps);
+    this.#caller = caller;
+    caller.onEnd = (error) => {
+      if (this.#caller !== caller) return;
+      this.#retired = [...this.#retired, caller].filter(({ servesPins }) => servesPins);
+      this.#caller = null;
+      this.#endChecks();
+      this.#deps.lost(error);
+    };
+    return caller;
+  }
+
   #closeCurrent(): void {
     const caller = this.#caller;
-    this.#detach();
+    this.#caller = null;
+    this.#endChecks();
     caller?.close();
   }
 
-  #detach(): void {
-    this.#caller = null;
+  #endChecks(): void {
     this.#idleChecks?.cancel();
     this.#idleChecks = null;
     this.#isDetour = false;
@@ -114,7 +123,10 @@ export class RemoteNode {
   #checkIdle(): void {
     const isIdle = this.#isIdle;
     this.#isDetour = this.#deps.isDetour?.() ?? false;
-    if (isIdle && (this.#wasIdle || this.#isDetour)) this.#closeCurrent();
+    if (isIdle && this.#wasIdle && this.#deps.keepsIdle === true && this.link === 'direct') {
+      this.#port?.setIdle?.(true);
+      this.#endChecks();
+    } else if (isIdle && (this.#wasIdle || this.#isDetour)) this.#closeCurrent();
     this.#wasIdle = isIdle;
   }
 }

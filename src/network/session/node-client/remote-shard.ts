@@ -20,8 +20,8 @@ import type {
   ValueLayout,
   ValueService,
 } from '../../../store/contract/index.ts';
-import { ListCursor } from '../../../store/scans/index.ts';
 import type { ChangeFeed } from '../../../store/watch/index.ts';
+import type { Caller } from '../../frames/index.ts';
 import {
   type Answered,
   type AtShard,
@@ -34,7 +34,7 @@ import {
 import * as codecs from '../calls/codecs.ts';
 import { methods } from '../calls/table.ts';
 import { remoteCoordinator } from '../client/remote-coordinator.ts';
-import { RemoteCursor } from '../client/remote-cursor.ts';
+import { openWithPage, trackAt } from '../client/remote-cursor.ts';
 import { noSyncReads, RemoteReads } from '../client/remote-reads.ts';
 import { remoteValues } from '../client/remote-values.ts';
 import type { RemoteNode } from './remote-node.ts';
@@ -88,7 +88,10 @@ export class RemoteShard extends ShardProxy implements ShardService {
     this.#answered = answered;
     this.group = group;
     this.values = remoteValues(answered);
-    this.commits = proxyOf('commits', at);
+    this.commits = {
+      ...proxyOf('commits', at),
+      track: (request) => this.#answeredScan((caller) => trackAt(caller, group, request)),
+    };
     this.moves = proxyOf('moves', at);
     this.coordinator = remoteCoordinator(() => node.caller(), answered);
     this.clear = at(methods.clearUpTo);
@@ -143,21 +146,9 @@ export class RemoteShard extends ShardProxy implements ShardService {
   }
 
   openRanges(request: RangesRequest): Promise<OpenedRanges> {
-    return this.#answered(async (caller) => {
-      const number = caller.newResource();
-      // Keeps the connection from the answer until the cursor has its own pin.
-      const unpin = caller.pin();
-      try {
-        const answer = await caller.call(methods.scanShards, this.group, number, request);
-        const { state, page, ...head } = answer;
-        if (state === 'refused') return { ...head, cursor: null };
-        if (state === 'whole') return { ...head, cursor: new ListCursor(page, request.range) };
-        const cursor = new RemoteCursor(caller, number, Promise.resolve()).from(page);
-        const mustMove = async () => caller.call(methods.mustMove, number);
-        return { ...head, cursor: this.#answeredCursor(cursor), mustMove };
-      } finally {
-        unpin();
-      }
+    return this.#answeredScan((caller) => {
+      const open = (number: number) => caller.call(methods.scanShards, this.group, number, request);
+      return openWithPage(caller, request.range, open);
     });
   }
 
@@ -238,6 +229,13 @@ export class RemoteShard extends ShardProxy implements ShardService {
     assert(at >= 0, 'a version is released once for each hold');
     holders.splice(at, 1);
     if (holders.length === 0) this.#holders.delete(version);
+  }
+
+  async #answeredScan<Opened extends { readonly cursor?: StoreCursor | null }>(
+    open: (caller: Caller) => Promise<Opened>,
+  ): Promise<Opened> {
+    const opened = await this.#answered(open);
+    return opened.cursor ? { ...opened, cursor: this.#answeredCursor(opened.cursor) } : opened;
   }
 
   #answeredCursor(cursor: StoreCursor): StoreCursor {

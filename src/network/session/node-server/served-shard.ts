@@ -3,7 +3,6 @@
 import { isThemisError, malformed, probe } from '../../../runtime/base/index.ts';
 import { bodyOf } from '../../../runtime/codec/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
-import type { StoreCursor } from '../../../storage/state/index.ts';
 import {
   type JoiningNode,
   type JoinRangesRequest,
@@ -11,7 +10,6 @@ import {
   openRanges,
   type PausedShard,
   planReads,
-  type RangeRequest,
   type RangesRequest,
   readShortRange,
   type ShardRead,
@@ -36,6 +34,7 @@ export function shardHandlers(serviceAt: ServiceAt, calls: ServedCalls, caller: 
     ...serviceHandlers('commits', (shard) => serviceAt(shard).commits),
     ...serviceHandlers('moves', (shard) => serviceAt(shard).moves),
     ...scanHandlers(serviceAt, calls),
+    ...calls.trackedScans((shard, request) => serviceAt(shard).commits.track(request)),
     ...handlersOf({
       writeValuesInSession: (shard, client, sequence, after, operations) => {
         return serviceAt(shard).write({ client, sequence, after, operations });
@@ -75,7 +74,7 @@ function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
       return { leaders: await whole.answer(), state: 'whole' as const, page };
     }
     const { leaders, cursor } = await openRanges(reads, calls.pins.memory);
-    return { leaders, ...(await firstPage(calls, number, cursor, request)) };
+    return { leaders, ...(await calls.firstPage(number, cursor, request, 'iterator')) };
   };
   return handlersOf({
     pause: async (shard, number, limitMs = limits.shardPauseMs) => {
@@ -136,23 +135,6 @@ function checkShards({ shards }: RangesRequest): void {
   if (shards.length === 0 || new Set(shards.map(({ shard }) => shard)).size < shards.length) {
     throw malformed('A scan names each of its shards once.');
   }
-}
-
-/** Keeps the cursor under this number, unless its first page has all entries. */
-async function firstPage(
-  calls: ServedCalls,
-  number: number,
-  cursor: StoreCursor | null,
-  { range, count }: Pick<RangeRequest, 'range' | 'count'>,
-): Promise<codecs.FirstPage<Uint8Array>> {
-  if (cursor === null) return { state: 'refused', page: new Uint8Array(0) };
-  const served = calls.addCursor(number, cursor, range, calls.holder('iterator'));
-  const { page, isWhole } = await served.first(count).catch((error: unknown) => {
-    calls.resources.close(number);
-    throw error;
-  });
-  if (isWhole) calls.resources.close(number);
-  return { state: isWhole ? 'whole' : 'open', page };
 }
 
 /** A replica as all connections of its node read it. */

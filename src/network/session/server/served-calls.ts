@@ -3,9 +3,10 @@
  * answer: reads, watches, leases and chunks.
  */
 import type { LeaseArbitration } from '../../../protocols/leases/index.ts';
+import { type ShardLeaders, spanOf } from '../../../protocols/transaction/index.ts';
 import { assert, harmless, type KeyRange, malformed } from '../../../runtime/base/index.ts';
 import { filtered, type StoreCursor, type StoreEntry } from '../../../storage/state/index.ts';
-import type { ReadPoint, ShardService } from '../../../store/contract/index.ts';
+import type { RangeRequest, ReadPoint, ShardService } from '../../../store/contract/index.ts';
 import {
   type LeaseKind,
   PageQueue,
@@ -17,7 +18,7 @@ import {
 import { type Handlers, type Resource, Resources } from '../../frames/index.ts';
 import { type ClientShare, unlimitedShare } from '../../resilience/index.ts';
 import { handlersOf } from '../calls/binding.ts';
-import { keysOnly, keyViews, point, values } from '../calls/codecs.ts';
+import { type FirstPage, keysOnly, keyViews, point, values } from '../calls/codecs.ts';
 import { methods } from '../calls/table.ts';
 import type { SharedOwner } from '../questions/store-questions.ts';
 import { type AdmitPage, ServedCursor } from './served-cursor.ts';
@@ -195,6 +196,33 @@ export class ServedCalls {
     );
     this.keep(number, served);
     return served;
+  }
+
+  /** Keeps the cursor under this number, unless its first page has all entries. */
+  async firstPage(
+    number: number,
+    cursor: StoreCursor | null | undefined,
+    { range, count }: Pick<RangeRequest, 'range' | 'count'>,
+    kind: LeaseKind,
+  ): Promise<FirstPage<Uint8Array>> {
+    if (!cursor) return { state: 'refused', page: new Uint8Array(0) };
+    const served = this.addCursor(number, cursor, range, this.holder(kind));
+    const { page, isWhole } = await served.first(count).catch((error: unknown) => {
+      this.resources.close(number);
+      throw error;
+    });
+    if (isWhole) this.resources.close(number);
+    return { state: isWhole ? 'whole' : 'open', page };
+  }
+
+  trackedScans(track: ShardLeaders['track']): Handlers {
+    return handlersOf({
+      trackScan: async (shard, number, keepMs, wallMs, scan) => {
+        const scanned = { keys: [], span: spanOf(scan.range), scan, withVersions: false };
+        const read = await track(shard, { ...scanned, keepMs, wallMs: wallMs ?? undefined });
+        return { ...read, ...(await this.firstPage(number, read.cursor, scan, 'transaction')) };
+      },
+    });
   }
 
   /** The entries of a scan leave a node through `addCursor`, or through this method. */

@@ -13,7 +13,7 @@ import { keepProcessAlive, nodeTimers } from '../../../runtime/io/index.ts';
 import type { Caller } from '../../frames/index.ts';
 import { closeResource, keepResource } from '../calls/binding.ts';
 import { methods } from '../calls/table.ts';
-import { RemoteCursor } from '../client/remote-cursor.ts';
+import { trackAt } from '../client/remote-cursor.ts';
 import { RemoteReads } from '../client/remote-reads.ts';
 
 /** Invariant: an attempt uses one connection, so no later owner validates its reads. */
@@ -47,18 +47,9 @@ export function shardsBehind(caller: Caller, keyShards?: KeyShards): RemoteShard
   return {
     shardOf: (key) => keyShards?.shardOf(key) ?? 0,
     shardsOf: (range) => keyShards?.shardsOf(range) ?? [0],
-    track: async (shard, request) => caller.call(methods.trackReads, shard, request),
+    track: async (shard, request) => trackAt(caller, shard, request),
     checkReads: async (shard, reads) => caller.call(methods.checkTracked, shard, reads),
     confirmReads: async (shard, reads) => caller.call(methods.confirmTracked, shard, reads),
-    // The other end pins a version for each cursor, which saves a round trip.
-    pin: async (shard) => ({
-      iterate: (range, wallMs) => {
-        const number = caller.newResource();
-        const opened = caller.call(methods.openPinnedCursor, shard, number, range, wallMs);
-        return new RemoteCursor(caller, number, opened);
-      },
-      release: () => undefined,
-    }),
     takeTurn: async (shard, keys) => {
       const number = caller.newResource();
       const ticket = await caller.call(methods.holdTurn, shard, number, keys);

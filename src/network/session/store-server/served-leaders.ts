@@ -1,35 +1,17 @@
 /** Answers the calls of transactions that run in another process: see store-connection.ts. */
 
 import { nameOf, type ShardPart } from '../../../protocols/transaction/index.ts';
-import type { KeyRange } from '../../../runtime/base/index.ts';
-import { readBy, type StoreCursor } from '../../../storage/state/index.ts';
 import type { ServedLeaders } from '../../../store/contract/index.ts';
-import { WaitingCursor } from '../../../store/scans/index.ts';
 import type { Handlers } from '../../frames/index.ts';
 import { handlersOf } from '../calls/binding.ts';
 import type { ServedCalls } from '../server/served-calls.ts';
 
 export function leaderHandlers(leaders: ServedLeaders, calls: ServedCalls): Handlers {
   const { queues } = leaders;
-  const open = async (shard: number, range: KeyRange, wallMs?: number): Promise<StoreCursor> => {
-    const pinned = await leaders.pin(shard);
-    try {
-      const cursor = pinned.iterate(range, wallMs);
-      const close = () => cursor.close().finally(() => pinned.release());
-      return { ...readBy(cursor, (count) => cursor.nextv(count)), close };
-    } catch (error) {
-      pinned.release();
-      throw error;
-    }
-  };
-  return handlersOf({
+  const handlers = handlersOf({
     trackReads: (shard, request) => leaders.track(shard, request),
     checkTracked: (shard, reads) => leaders.checkReads(shard, reads),
     confirmTracked: (shard, reads) => leaders.confirmReads(shard, reads),
-    openPinnedCursor: (shard, number, range, wallMs) => {
-      const cursor = new WaitingCursor(open(shard, range, wallMs));
-      calls.addCursor(number, cursor, range, calls.holder('transaction'));
-    },
     holdTurn: async (shard, number, keys) => {
       const turn = await leaders.takeTurn(shard, keys);
       if (turn !== null) calls.keep(number, { close: turn.leave });
@@ -56,6 +38,7 @@ export function leaderHandlers(leaders: ServedLeaders, calls: ServedCalls): Hand
       return version;
     },
   });
+  return { ...handlers, ...calls.trackedScans((shard, request) => leaders.track(shard, request)) };
 }
 
 function namesIn({ reads, operations }: ShardPart): string[] {

@@ -1,5 +1,7 @@
 /** A shard's interface for the remote coordinator of a cross-shard commit. */
 
+import type { KeyRange } from '../../../runtime/base/index.ts';
+import type { StoreCursor } from '../../../storage/state/index.ts';
 import type { CommandOperation } from '../common/command-operations.ts';
 import type { KeySpan } from '../common/key-span.ts';
 import type { Reads } from '../common/recent-writes.ts';
@@ -27,14 +29,21 @@ export interface TrackedPoint {
   readonly version: number;
 }
 
+export interface TrackedScan {
+  readonly range: KeyRange;
+  /** The number of entries that come with the answer. */
+  readonly count: number;
+  /** The version of the transaction's earlier reads of this shard; null for none. */
+  readonly version: number | null;
+}
+
 /** A read by a remote transaction, which the leader tracks for validation. */
 export interface TrackRequest {
   readonly keys: readonly Uint8Array[];
-  /**
-   * A range that the transaction scans next. The answer waits until the range is unlocked and the
-   * returned version is committed.
-   */
+  /** The answer waits until this range is unlocked, and the returned version is committed. */
   readonly span: KeySpan | null;
+  /** Opens a cursor over `span`. Clients of 0.6.0 open theirs by further calls. */
+  readonly scan?: TrackedScan | undefined;
   readonly withVersions: boolean;
   /** How long the leader records later writes for the validation, in milliseconds. */
   readonly keepMs: number;
@@ -46,8 +55,10 @@ export interface TrackRequest {
 
 export interface TrackedRead {
   readonly point: TrackedPoint;
-  /** The values were unchanged from this version up to `point`. */
+  /** The values, or the range of a scan, were unchanged from this version up to `point`. */
   readonly since: number;
+  /** For a scan: reads the range at `point`. The caller closes it. */
+  readonly cursor?: StoreCursor;
   /** The wall time against which the leader checked expiry. */
   readonly wallMs: number;
   /** The latest expiry time among the values that were found expired; 0 if there were none. */

@@ -10,6 +10,8 @@ export interface FramePort {
   /** Applies backpressure until `resume`; frames in flight may still arrive. */
   pause(): void;
   resume(): void;
+  /** An idle port does not keep the process alive, and rarely checks its other end. */
+  setIdle?(isIdle: boolean): void;
   /** Ends the connection after the frames already sent. */
   end(): void;
   listener: FrameListener;

@@ -47,11 +47,6 @@ export function plainLeader({
     confirmReads: (_, { tracked }) => {
       return counted(() => shard.whenReadCommitted(tracked?.keys ?? [], tracked?.version ?? 0));
     },
-    // A cursor holds its version by itself.
-    pin: async () => ({
-      iterate: (range, wallMs = shard.wallMs) => shard.iterate(range, shard.expiredBy(wallMs)),
-      release: () => undefined,
-    }),
     commit: (transaction) => counted(() => commit(transaction)),
   };
 }

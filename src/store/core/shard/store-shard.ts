@@ -316,7 +316,8 @@ export class StoreShard implements TransactionShard {
     return runs;
   }
 
-  iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor {
+  iterate(range: KeyRange, hasExpired: HasExpired, version?: number): StoreCursor {
+    if (version !== undefined) return this.#store.iterate(range, version, hasExpired);
     const iterate = () => this.#store.iterate(range, this.#deps.log.committedIndex, hasExpired);
     const locked = this.locks.writesIn(range);
     if (locked.length === 0) return iterate();
