@@ -18,6 +18,8 @@ import { writeThirdParty } from './third-party.mjs';
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 
+const external = Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies });
+
 /** It adds `db.collection`. Any other module of ours is dropped where its exports are unused. */
 const withSideEffects = resolve('src/modules/collection/method.ts');
 
@@ -46,12 +48,7 @@ async function bundle(input, output) {
   const result = await build({
     input,
     preserveEntrySignatures: 'strict',
-    plugins: [
-      lateStringWidth,
-      lateImports,
-      lateModules,
-      externalPackages(Object.keys(manifest.dependencies)),
-    ],
+    plugins: [lateStringWidth, lateImports, lateModules, externalPackages(external)],
     platform: 'node',
     // Only a checkout has it.
     external: ['benchmark'],

@@ -4,9 +4,11 @@ export const folder = 'dist/bundle';
 /** `themis-engine`, and `themis-engine/<name>`. */
 export const libraries = {
   index: 'src/index.ts',
+  files: 'src/modules/files/index.ts',
   keyv: 'src/modules/keyv/index.ts',
   queue: 'src/modules/queue/index.ts',
   session: 'src/modules/session/index.ts',
+  tus: 'src/modules/tus/index.ts',
 };
 
 export const command = 'admin/cli/main';

@@ -178,7 +178,7 @@ export type {
   UsageOptions,
   UsagePoint,
 } from './runtime/slo/index.ts';
-export type { RepairJob, ShardHealthReport, ShardStatus } from './storage/blob/index.ts';
+export type { ByteRange, RepairJob, ShardHealthReport, ShardStatus } from './storage/blob/index.ts';
 export type {
   BackupOptions,
   BackupProgress,
@@ -205,4 +205,4 @@ export type {
   ValueLayout,
 } from './store/contract/index.ts';
 export type { LeaseKind, OldestSnapshot } from './store/scans/index.ts';
-export type { ByteSource, Lifetime } from './store/writes/index.ts';
+export type { ByteSource, Lifetime, SourceOptions } from './store/writes/index.ts';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { type Declaration, type Documented, readDeclarations } from './declarations.ts';
 
-const modules = ['queue', 'session', 'keyv'];
+const modules = ['queue', 'files', 'session', 'keyv', 'tus'];
 const entryOf = (folder: string) =>
   fileURLToPath(new URL(`../../dist/types/${folder}index.d.ts`, import.meta.url));
 const entries = ['', ...modules.map((name) => `modules/${name}/`)].map(entryOf);
@@ -40,7 +40,17 @@ const topics: Readonly<Record<string, readonly string[]>> = {
     'JobInfo',
     'FailedJob',
   ],
-  Adapters: ['SessionStoreOptions', 'KeyvThemis'],
+  Files: [
+    'Files',
+    'FileInfo',
+    'FileWriteOptions',
+    'ReadableFile',
+    'RespondOptions',
+    'Uploads',
+    'UploadOptions',
+    'UploadInfo',
+  ],
+  Adapters: ['SessionStoreOptions', 'KeyvThemis', 'TusStoreOptions'],
 };
 const described = Object.values(topics).flat();
 
@@ -58,7 +68,14 @@ const common =
   /^(?:signal|(?:key|value)Encoding|sublevel|snapshot|[gl]te?|prefix|lease|ttlMs|expiresMs)\?:/;
 
 /** These only share the name of such an option. */
-const uncommon = ['LeaseOptions.ttlMs', 'SessionStoreOptions.ttlMs', 'WorkOptions.signal'];
+const uncommon = [
+  'LeaseOptions.ttlMs',
+  'SessionStoreOptions.ttlMs',
+  'UploadOptions.ttlMs',
+  'TusStoreOptions.ttlMs',
+  'UploadInfo.expiresMs',
+  'WorkOptions.signal',
+];
 
 /** The head of the page describes these methods of a database. */
 const levelMethods = 'get getMany has hasMany put del batch clear iterator keys values'.split(' ');
@@ -73,6 +90,7 @@ const plumbing = new Set([
   ...['ListElement', 'ValueAtPath'],
   ...['SchemaIssue', 'SchemaResult'],
   'AnyDatabase',
+  ...['LeaseCalls', 'Lock', 'Upload'],
   'Results',
   'SessionCallback',
   'Store',

@@ -116,7 +116,7 @@ const sourceWords = source.match(/\w+/g) ?? [];
 const chartValues =
   readFileSync(join(root, 'deploy/helm/values.schema.json'), 'utf8').match(/\w+/g) ?? [];
 
-/** Options and methods of Kubernetes, Next.js, prom-client, lmdb and the recipes. */
+/** Options and methods of Kubernetes, Next.js, prom-client, lmdb, tus and the recipes. */
 const foreignNames = [
   'allowBuilds',
   'allowVolumeExpansion',
@@ -125,6 +125,8 @@ const foreignNames = [
   'collectDefaultMetrics',
   'doesExist',
   'getRange',
+  'onIncomingRequest',
+  'onUploadFinish',
   'openDB',
   'transactionSync',
 ];

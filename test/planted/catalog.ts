@@ -10,6 +10,7 @@ import { consensusBugs } from './consensus-bugs.ts';
 import { engineBugs } from './engine-bugs.ts';
 import { erasureBugs } from './erasure-bugs.ts';
 import { expiryBugs } from './expiry-bugs.ts';
+import { fileBugs } from './file-bugs.ts';
 import { fiveBugs } from './five-bugs.ts';
 import { historyBugs } from './history-bugs.ts';
 import { immediateBugs } from './immediate-bugs.ts';
@@ -56,6 +57,7 @@ export const testedBugs = [
   ...expiryBugs,
   ...collectionBugs,
   ...queueBugs,
+  ...fileBugs,
   ...waitBugs,
   ...witnessBugs,
   ...commandBugs,

@@ -14,6 +14,7 @@ export interface Job {
     | 'records'
     | 'migrations'
     | 'jobs'
+    | 'upload'
     | 'clear'
     | 'clear of records';
   readonly name: string;
@@ -86,6 +87,14 @@ if (work === 'jobs') {
   await queue.work(({ data }) => (data === 0 ? gate().opened : console.log(data)), {
     concurrency: 4,
   });
+}
+if (work === 'upload') {
+  const { uploads } = (await import('../../src/modules/files/index.ts')).openFiles(db, name);
+  await uploads.create({ id: 'id' });
+  for (let at = 0; ; at++) {
+    const piece = `${at}`.padEnd(large.length, large);
+    console.log((await uploads.append('id', piece, { offset: at * large.length })).bytes);
+  }
 }
 if (work === 'saga') {
   db.registerSaga(name, {

@@ -4,6 +4,7 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.ts';
+import { openFiles } from '../../src/modules/files/index.ts';
 import { openQueue } from '../../src/modules/queue/index.ts';
 import { filesWith, markedValue, newMark } from '../fixtures/stored-bytes.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
@@ -186,6 +187,15 @@ const keyCopies: Record<string, (db: Themis, name: string) => Promise<() => Prom
     const indexed = await db.collection('dropped', { key: ['id'], indexes: { byId: ['id'] } });
     assert.is((await indexed.by('byId').page({})).records.length, 1);
     return () => db.dropCollection('dropped');
+  },
+  'the name, metadata and bytes of a file, its copy and an upload': async (db, name) => {
+    const files = openFiles(db, 'erased');
+    const bytes = Buffer.concat([Buffer.from(name), randomBytes(largeBytes)]);
+    await files.put(name, bytes, { metadata: name });
+    await files.copy(name, 'copy');
+    await files.uploads.create({ id: name });
+    await files.uploads.append(name, name, { offset: 0 });
+    return () => Promise.all([files.del(name), files.del('copy'), files.uploads.abort(name)]);
   },
   'the id of a job': async (db, name) => {
     const queue = openQueue(db, 'jobs');

@@ -17,6 +17,7 @@ import { erasure } from './erasure.ts';
 import { expiry } from './expiry.ts';
 import { explanations } from './explanations.ts';
 import { fieldTypes } from './field-types.ts';
+import { files, filesInBackups } from './files.ts';
 import { increments } from './increments.ts';
 import { indexAnswers } from './index-answers.ts';
 import { isolation } from './isolation.ts';
@@ -37,6 +38,7 @@ import { streams } from './streams.ts';
 import { together } from './together.ts';
 import { transactions } from './transactions.ts';
 import { alone } from './trial.ts';
+import { tus } from './tus.ts';
 import { valueTypes } from './value-types.ts';
 import { versions } from './versions.ts';
 import { watch } from './watch.ts';
@@ -60,6 +62,7 @@ const sideBySide = [
   'migrations',
   'pages',
   'queues',
+  'files',
   'adapters',
 ];
 
@@ -69,7 +72,7 @@ const sideBySide = [
  */
 export const topics = Object.entries({
   counted,
-  backup,
+  backup: { ...backup, ...filesInBackups },
   sagas,
   arguments: ownArguments,
   watch,
@@ -103,7 +106,8 @@ export const topics = Object.entries({
   migrations,
   pages: collectionPages,
   queues,
-  adapters,
+  files,
+  adapters: { ...adapters, ...tus },
   durability,
   erasure,
   client,

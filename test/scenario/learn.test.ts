@@ -43,7 +43,7 @@ async function newProject(form: Form): Promise<string> {
   const installed = join(folder, 'node_modules');
   mkdirSync(installed);
   symlinkSync(root, join(installed, 'themis-engine'), 'dir');
-  for (const name of ['express', 'express-session', 'fastify', '@fastify']) {
+  for (const name of ['express', 'express-session', 'fastify', '@fastify', '@tus']) {
     symlinkSync(join(root, 'node_modules', name), join(installed, name), 'dir');
   }
   if (form === 'on nodes') {
@@ -84,7 +84,7 @@ test('the pages show every module of examples/recipes as it is', () => {
     const blocks = shown.filter((block) => nameOf(block) === name);
     assert.equal(blocks, [readFileSync(join(recipes, name), 'utf8')], name);
   }
-  assert.is(lessons.filter(([path]) => path.includes('/recipes/')).length, 9);
+  assert.is(lessons.filter(([path]) => path.includes('/recipes/')).length, 10);
 });
 
 async function followPage(blocks: readonly string[], form: Form): Promise<void> {

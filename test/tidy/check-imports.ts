@@ -118,7 +118,9 @@ export function checkDeadFiles(tree: Tree): string[] {
     );
   });
   const entries = ['src/index.ts', 'src/tools/cli/main.ts', 'src/tools/console/page/main.ts'];
-  const modules = ['keyv', 'queue', 'session'].map((name) => `src/modules/${name}/index.ts`);
+  const modules = ['files', 'keyv', 'queue', 'session', 'tus'].map(
+    (name) => `src/modules/${name}/index.ts`,
+  );
   const product = reach(tree, [...entries, ...modules, ...below('workers/')]);
   // Vitest finds its own files, in the suite `ecosystem`.
   const tests = paths.filter((path) => {

@@ -137,7 +137,9 @@ export const groups: readonly Group[] = [
         { folder: 'queue', what: 'jobs and schedules' },
         { folder: 'session', what: 'the store of express-session and @fastify/session' },
         { folder: 'keyv', what: 'the adapter of Keyv' },
+        { folder: 'files', what: 'named files, resumable uploads, answers over HTTP' },
       ],
+      [{ folder: 'tus', what: 'the store and the locker of @tus/server' }],
     ],
   },
   {

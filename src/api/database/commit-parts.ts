@@ -73,6 +73,13 @@ export type CommitPart =
       readonly ttlMs: Lifetime['ttlMs'];
     });
 
+const moduleSources = {
+  collection: 'await db.collection()',
+  queue: 'openQueue()',
+  files: 'openFiles()',
+};
+type ModuleField = keyof typeof moduleSources;
+
 const checks = {
   put: callOptions.commitPut,
   del: callOptions.commitDel,
@@ -94,7 +101,8 @@ export function commitParts(
   for (const one of operations as readonly GivenOperation[]) {
     if (!isOptions(one))
       throw invalid(`An operation is ${shown(one)}; give an object with a type.`);
-    const part = 'collection' in one || 'queue' in one ? modulePart(db, one) : keyPart(db, one);
+    const field = moduleField(one);
+    const part = field === undefined ? keyPart(db, one) : modulePart(db, one, field);
     expiryOf(one, clock);
     parts.push(part);
     if (!(part instanceof Promise)) continue;
@@ -150,13 +158,22 @@ export function checkBounds(given: GivenOperation, min: number, max: number): vo
   if (min > max) throw invalid(`min is ${min}, above the max of ${max}; no sum could pass.`);
 }
 
-function modulePart(db: object, given: GivenOperation): CommitPart | Promise<CommitPart> {
-  const field = 'collection' in given ? 'collection' : 'queue';
+/** The field that names the module of an operation; undefined for an operation on a key. */
+export function moduleField(given: GivenOperation): ModuleField | undefined {
+  if ('collection' in given) return 'collection';
+  if ('queue' in given) return 'queue';
+  return 'files' in given ? 'files' : undefined;
+}
+
+function modulePart(
+  db: object,
+  given: GivenOperation,
+  field: ModuleField,
+): CommitPart | Promise<CommitPart> {
   const target: Partial<CommitTarget<GivenOperation>> | undefined = Reflect.get(given, field);
   const part = target?.[commitPart]?.(given);
   if (part === undefined) {
-    const source = field === 'queue' ? 'openQueue()' : 'await db.collection()';
-    throw invalid(`${field} is ${shown(target)}; give the result of ${source}.`);
+    throw invalid(`${field} is ${shown(target)}; give the result of ${moduleSources[field]}.`);
   }
   const hasVersion = given.ifVersion !== undefined;
   const { ttlMs } = given;

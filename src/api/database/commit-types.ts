@@ -29,7 +29,7 @@ export interface CommitIncrement extends Lifetime {
   readonly max?: number;
 }
 
-/** Key of the method by which a collection or a queue joins a commit. */
+/** Key of the method by which a collection, a queue or a bucket of files joins a commit. */
 export const commitPart = Symbol('commitPart');
 
 /** A collection or a queue, with the type of its operations in `db.commit`. */
@@ -60,6 +60,11 @@ export type CommitOperation =
       readonly type: 'add';
       readonly queue: CommitTarget<never>;
       readonly [field: string]: unknown;
+    }
+  | {
+      readonly type: 'put' | 'copy' | 'rename' | 'del';
+      readonly files: CommitTarget<never>;
+      readonly [field: string]: unknown;
     };
 
 /** The operation that fits the sublevel, collection or queue of a given one. */
@@ -67,7 +72,9 @@ export type OperationFor<Given, K, V> = Given extends {
   readonly collection: CommitTarget<infer Own>;
 }
   ? Own
-  : Given extends { readonly queue: CommitTarget<infer Own> }
+  : Given extends
+        | { readonly queue: CommitTarget<infer Own> }
+        | { readonly files: CommitTarget<infer Own> }
     ? Own
     : Given extends { readonly keyEncoding: string } | { readonly valueEncoding: string }
       ? unknown

@@ -27,7 +27,7 @@ import {
   unlessNoSignal,
   withFence,
 } from '../level/index.ts';
-import { type CommitPart, commitParts, type GivenOperation } from './commit-parts.ts';
+import { type CommitPart, commitParts, type GivenOperation, moduleField } from './commit-parts.ts';
 import { CommitPlan } from './commit-plan.ts';
 import type { CommitOptions, CommitResult } from './commit-types.ts';
 import { counterForm } from './increment-options.ts';
@@ -123,7 +123,7 @@ export class CommitCall {
 }
 
 function hookedOperation(db: AnyLevel, given: GivenOperation): KeptOperation {
-  if ('collection' in given || 'queue' in given) return () => given;
+  if (moduleField(given) !== undefined) return () => given;
   const { sublevel, ifAbsent, ifVersion, by, min, max, ...others } = given;
   const key = keptKey(db, given.key, given);
   if (given.type !== 'put') return () => ({ ...others, key: key() });

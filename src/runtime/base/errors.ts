@@ -124,6 +124,7 @@ const registry = {
   THEMIS_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // No quorum of a group can be reached; nothing was done.
   THEMIS_UNIQUE_CONFLICT: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another record has these fields of a unique index; nothing was written.
   THEMIS_UPGRADE_NEEDED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A node, or the process that has the store open, runs an earlier Themis; the message names the step.
+  THEMIS_UPLOAD_INCOMPLETE: { retryable: false, status: 'FAILED_PRECONDITION' }, // An upload lacks bytes, so it cannot become a file yet; nothing was written.
   THEMIS_USAGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // An invalid command line.
   THEMIS_VALUE_NOT_INTEGER: { retryable: false, status: 'FAILED_PRECONDITION' }, // The key of an increment has a value that is no integer in decimal digits; nothing was written.
   THEMIS_VALUE_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A value longer than valueBytesMax.

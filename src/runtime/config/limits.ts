@@ -8,6 +8,7 @@ export * from './cluster-value-limits.ts';
 export * from './comparison-limits.ts';
 export * from './console-limits.ts';
 export * from './failover-limits.ts';
+export * from './file-limits.ts';
 export * from './health-limits.ts';
 export * from './lease-limits.ts';
 export * from './memory-limits.ts';

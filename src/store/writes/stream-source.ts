@@ -4,6 +4,7 @@
  * upload does not keep the store open.
  */
 
+import { Blob as NodeBlob } from 'node:buffer';
 import { Readable } from 'node:stream';
 import { invalid, isBytes, ThemisError, utf8Bytes } from '../../runtime/base/index.ts';
 import { abortedStream } from '../../storage/blob/index.ts';
@@ -187,7 +188,7 @@ function iteratorOf(source: unknown): ChunkIterator {
   }
   // Only `cancel` may destroy the stream.
   if (source instanceof Readable) return source.iterator({ destroyOnReturn: false });
-  if (source instanceof Blob) return chunksOf(source.stream().getReader());
+  if (source instanceof NodeBlob) return chunksOf(source.stream().getReader());
   if (source instanceof ReadableStream) {
     if (source.locked) throw takenStream();
     return chunksOf(source.getReader());

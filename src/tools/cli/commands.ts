@@ -17,6 +17,7 @@ import type { Flag } from './common/flag.ts';
 import { keyArgument, keyEncodingFlag, rangeFlags, secondsFlag } from './common/shared-flags.ts';
 import { consoleCommand, consolePortFlag } from './console/commands.ts';
 import { deviceCommands } from './device/commands.ts';
+import { fileCommands } from './file/commands.ts';
 import { leaseCommands } from './lease/commands.ts';
 import { nodeCommands } from './node/commands.ts';
 import { objectCommands } from './object/commands.ts';
@@ -273,6 +274,7 @@ export const commands: readonly CliCommand[] = [
   compact,
   ...collectionCommands,
   ...objectCommands,
+  ...fileCommands,
   ...deviceCommands,
   ...backupCommands,
   ...archiveCommands,

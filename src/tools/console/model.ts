@@ -1,5 +1,6 @@
 /** The data that the console's server and its page exchange. Types only: the page imports it. */
 
+import type { FileInfo } from '../../modules/files/index.ts';
 import type { JobInfo, QueueStats } from '../../modules/queue/index.ts';
 import type { LeaseStatus } from '../../protocols/leases/index.ts';
 import type { SagaStatus } from '../../protocols/saga/index.ts';
@@ -34,6 +35,8 @@ export interface ConsoleViews {
   readonly contents: Contents;
   readonly records: RecordTable;
   readonly record: RecordDetail;
+  readonly buckets: CutList<string>;
+  readonly files: CutList<Omit<FileInfo, 'metadata'>>;
   readonly queues: CutList<QueueRow>;
   readonly queueJobs: CutList<JobInfo>;
   readonly queueJob: QueueJobDetail;

@@ -21,6 +21,7 @@ test('the commands of the manual are there', () => {
     cluster: 'events leave recover replicas status stay',
     collection: 'check count delete drop export get import list put scan',
     device: 'add list remove replace take-over',
+    file: 'list',
     lease: 'list show',
     node: 'drain fence',
     object: 'get list put stat',

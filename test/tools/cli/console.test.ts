@@ -19,7 +19,15 @@ import { finished, startCli } from './spawn-cli.ts';
 
 const small = { segmentBytes: 8 * 2 ** 20, computeThreads: 1 };
 const views = ['events', 'usage', 'traffic', 'objectives', 'capacity', 'archive'] as const;
-const viewsOfData = ['transactions', 'sagas', 'leases', 'keys', 'contents', 'queues'] as const;
+const viewsOfData = [
+  'transactions',
+  'sagas',
+  'leases',
+  'keys',
+  'contents',
+  'queues',
+  'buckets',
+] as const;
 
 async function onConsole(words: string[], work: (page: PageClient) => Promise<void>) {
   // Kubernetes sets this variable for a service named themis.

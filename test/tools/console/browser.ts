@@ -37,6 +37,7 @@ const clusterViews = [
   'Keys',
   'Collections',
   'Queues',
+  'Files',
 ];
 const allLooks = Object.keys(looks) as (keyof typeof looks)[];
 const [screenshots, onlyPart] = process.argv.slice(2);

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { applicationView, type Themis } from '../../../src/api/database/index.ts';
+import { openFiles } from '../../../src/modules/files/index.ts';
 import { type Role, roles } from '../../../src/network/security/index.ts';
 import { listingOf, type TransactionStatus } from '../../../src/protocols/transaction/index.ts';
 import { must, ThemisError } from '../../../src/runtime/base/index.ts';
@@ -367,6 +368,20 @@ for (const application of ['', 'shop/eu']) {
       );
       await orders.del([250]);
       assert.is((await page.send(`/api/record?${new URLSearchParams(query)}`)).status, 404);
+    });
+  });
+
+  test(`the files of "${application}" are listed by bucket and prefix`, () => {
+    return served(async ({ page, store }) => {
+      await using own = application === '' ? null : await applicationView(store, application);
+      const files = openFiles(own ?? store, 'documents');
+      for (const name of ['ada/a', 'bob/b']) await files.put(name, name);
+      assert.equal((await page.view('buckets', { application })).rows, ['documents']);
+      const { rows } = await page.view('files', { application, bucket: 'documents', prefix: 'b' });
+      assert.equal(
+        rows.map(({ name, bytes }) => [name, bytes]),
+        [['bob/b', 5]],
+      );
     });
   });
 

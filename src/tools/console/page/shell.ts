@@ -13,6 +13,7 @@ import { ArchiveView } from './views/archive.ts';
 import { CapacityView } from './views/capacity.ts';
 import { CollectionsView } from './views/collections.ts';
 import { EventsView } from './views/events.ts';
+import { FilesView } from './views/files.ts';
 import { KeysView } from './views/keys.ts';
 import { NodesView } from './views/nodes.ts';
 import { ObjectivesView } from './views/objectives.ts';
@@ -30,6 +31,7 @@ const sections: Readonly<Record<string, Readonly<Record<string, FunctionComponen
   Data: {
     Collections: CollectionsView,
     Queues: QueuesView,
+    Files: FilesView,
     Keys: KeysView,
     Storage: StorageView,
     Archive: ArchiveView,
@@ -108,7 +110,7 @@ function useTheme(): VNode {
 
 interface NavigationProps {
   readonly current: string;
-  /** Collections and Queues stay in this application. */
+  /** Collections, Queues and Files stay in this application. */
   readonly application: string;
   readonly health: Health | null;
 }
@@ -129,7 +131,7 @@ function Navigation({ current, application, health }: NavigationProps): VNode {
   const item = (name: string): Markup => {
     const count = problems[name]?.length ?? 0;
     const attributes = {
-      href: `#${addressOf(name.toLowerCase(), /Collections|Queues/.test(name) ? { application } : {})}`,
+      href: `#${addressOf(name.toLowerCase(), /Collections|Queues|Files/.test(name) ? { application } : {})}`,
       'aria-current': name === current && 'page',
     } as const;
     const mark = count > 0 && el('span.count', count, el('span.unseen', ' with problems'));

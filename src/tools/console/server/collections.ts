@@ -23,10 +23,10 @@ export type RangeOfWords = (
   labels: typeof searchLabels,
 ) => Promise<UntypedQuery>;
 
-/** `store` is the database of `application`. The sublevels of queues are left out. */
+/** `store` is the database of `application`. The sublevels of queues and files are left out. */
 export async function listContents(store: Themis, application: string): Promise<Contents> {
   const { collections, sublevels } = await listCollections(store);
-  const own = sublevels.filter(({ name }) => !name.startsWith('$$queue{'));
+  const own = sublevels.filter(({ name }) => !/^\$\$(?:queue\{|files\$)/.test(name));
   const rows = own.map(({ name, prefix }): SublevelRow => {
     const path = application === '' ? name : `${application}/${name}`;
     const isNamed = !name.includes('/') && isApplication(name);

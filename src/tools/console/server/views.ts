@@ -8,6 +8,7 @@ import { packageVersion, type Timers, within } from '../../../runtime/io/index.t
 import type { ConsoleJob, ConsoleViews, SagaRow } from '../model.ts';
 import { checkReadable, confinementOf, inApplication, readableSublevels } from './applications.ts';
 import { listContents, listRecords, type RangeOfWords, showRecord } from './collections.ts';
+import { showBuckets, showFiles } from './files.ts';
 import { keyOf, listKeys, showKey } from './keys.ts';
 import { countJobs, listJobs, showJob } from './queues.ts';
 import type { ConsoleTarget } from './target.ts';
@@ -80,6 +81,8 @@ export function viewReaders(
     contents: ofApplication((own, query) => listContents(own, query.get('application') ?? '')),
     records: ofApplication((own, query) => listRecords(own, query, rangeOfWords)),
     record: ofApplication((own, query) => showRecord(own, query, rangeOfWords)),
+    buckets: ofApplication(showBuckets),
+    files: ofApplication(showFiles),
     queues: ofApplication(countJobs),
     queueJobs: ofApplication(listJobs),
     queueJob: ofApplication(showJob),

@@ -1,0 +1,26 @@
+/** The command `themis file list`, as data. */
+import type { CliCommand } from '../common/command.ts';
+import { dataCommand } from '../common/define-command.ts';
+
+const list = dataCommand('file list', async () => (await import('./run.ts')).list, {
+  summary: 'list the buckets of files, or the files of one',
+  about: 'Shows the files of themis-engine/files by name. It reads no content.',
+  arguments: [{ name: 'bucket', description: 'the name given to openFiles', isOptional: true }],
+  flags: [
+    { key: 'prefix', kind: 'text', placeholder: 'text', description: 'only names that begin so' },
+    {
+      key: 'limit',
+      kind: 'number',
+      min: 1,
+      max: 1e6,
+      default: 1_000,
+      description: 'at most so many',
+    },
+  ],
+  examples: [
+    { line: 'themis file list --dir ./data', what: 'the buckets' },
+    { line: 'themis file list documents --prefix ada/ --dir ./data', what: 'some files' },
+  ],
+});
+
+export const fileCommands: readonly CliCommand[] = [list];
