@@ -377,6 +377,22 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'a power cut at a call loses no fragment that was acknowledged',
   },
   {
+    name: 'the error of a write that shares a task is dropped',
+    file: 'src/storage/device/device-tasks.ts',
+    find: `.append(one.group, begun[at]);`,
+    replace: '.append(one.group, Number(begun[at]) || 0);',
+    test: 'test/storage/device/device-tasks.test.ts',
+    expects: 'appends of one task are durable at a power cut, and fail one by one',
+  },
+  {
+    name: 'an upload that moves to a file leaves its first bytes behind',
+    file: 'src/storage/blob/upload-buffer.ts',
+    find: `file.append(held)`,
+    replace: 'file.append(new Uint8Array(held.length))',
+    test: 'test/storage/blob/upload-buffer.test.ts',
+    expects: 'a buffer moves to a file beyond the shared memory',
+  },
+  {
     name: 'copies are not read back before the volume is freed',
     file: 'src/storage/device/volume-writer.ts',
     find: `this.#verifyCopies(memory, position, copies);`,

@@ -13,7 +13,7 @@
  * - Every returned byte was verified, or computed from verified bytes. Digests come from the
  *   manifest, never from the fragment alone.
  * - The main thread copies a value once into a slab and once out of one, and never waits for a disk
- *   or for coding (except in readSync). One message to a thread carries many stripes.
+ *   (except in readSync). It encodes only short stripes. One message to a thread carries many.
  * - Memory is bounded by the slabs, the pools of streams, and the callers' buffers.
  *
  * May import: base, config, io, telemetry, kernel, pool, device, state.
