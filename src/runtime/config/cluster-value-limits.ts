@@ -11,6 +11,10 @@ export const fragmentNodeSilentMs = 2_000;
 export const findFragmentsMs = 1_000;
 /** How long a read waits for a fragment before it also asks other nodes. */
 export const fragmentHedgeMs = 250;
+/** A node lags if a fragment takes this much longer than twice the median of the nodes. */
+export const fragmentLagMs = 100;
+/** Unanswered fragments from which writes avoid a node that lags. */
+export const fragmentBacklogBytesMax = 8 * MiB;
 /** Stripes of a value that nodes verify in one call of a scrub. */
 export const verifiedStripesMax = 16;
 /** Timeout of that call. */

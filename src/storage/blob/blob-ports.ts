@@ -23,7 +23,10 @@ export interface BlobDevices
 export type WriteDevices = Pick<
   BlobDevices,
   'devices' | 'append' | 'canWithdraw' | 'locate' | 'forgetBlob'
->;
+> & {
+  /** A stripe that is durable enough does not wait for such a device. */
+  readonly isLagging?: (device: number) => boolean;
+};
 
 /** The blobs that readable values reference. */
 export interface BlobListing {

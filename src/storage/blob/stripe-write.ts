@@ -15,7 +15,7 @@ import type { DurableCode } from './redundancy.ts';
 import { fragmentLength, strideOf } from './stripe-layout.ts';
 
 export interface StripeDeps {
-  readonly devices: Pick<WriteDevices, 'append' | 'canWithdraw'>;
+  readonly devices: Pick<WriteDevices, 'append' | 'canWithdraw' | 'isLagging'>;
   readonly choice: DeviceChoice;
   readonly slab: FragmentMemory;
 }
@@ -155,7 +155,11 @@ export class StripeWrite {
     this.#pending -= 1;
     this.#decide(null);
     assert(this.#pending > 0 || this.#verdict !== 'open', 'the last answer decides a stripe');
+    const { isLagging } = this.#deps.devices;
     if (this.#pending === 0) this.#listener.answered(this);
+    else if (isLagging && this.isSufficient && [...this.pendingDevices()].every(isLagging)) {
+      this.passSlow(false);
+    }
   }
 
   /** A device that was not sent a fragment of this stripe, in the emptiest zone. See `usable`. */

@@ -135,7 +135,7 @@ export class ClusterValues implements ValueService, ServedValues {
     this.#deps = deps;
     this.#names = new ValueNames(backend.clock, node, nonce);
     this.#kept = new RecentValues(backend.clock);
-    const devices = nodesAsDevices(nodes, zones, kernel);
+    const devices = nodesAsDevices(nodes, zones, kernel, backend.clock);
     this.#writes = new BlobWrites({
       devices,
       compute: backend.blobCompute,

@@ -1,5 +1,11 @@
-/** Presents the nodes of a cluster to BlobWrites as devices. */
+/**
+ * Presents the nodes of a cluster to BlobWrites as devices. A node *lags* if its last fragment took
+ * much longer than those of the others. It still gets its fragments, but a stripe that is durable
+ * enough does not wait for it. While its backlog is long, writes avoid it.
+ */
 import { harmless, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
 import type { Kernel } from '../../../runtime/kernel/index.ts';
 import { asThemisError, type WriteDevices } from '../../../storage/blob/index.ts';
 import { type FragmentName, placeFragment } from '../../../storage/device/index.ts';
@@ -9,8 +15,20 @@ export function nodesAsDevices(
   nodes: () => readonly FragmentNode[],
   zones: () => ReadonlyMap<number, string>,
   kernel: Kernel,
+  clock: Clock,
 ): WriteDevices {
+  const links = new Map<number, { lastMs: number; backlogBytes: number }>();
+  const linkOf = (node: number) => links.getOrInsert(node, { lastMs: 0, backlogBytes: 0 });
+  const isLagging = (node: number): boolean => {
+    const times = nodes().map((one) => linkOf(one.node).lastMs);
+    const medianMs = times.sort((a, b) => a - b)[(times.length - 1) >> 1] ?? 0;
+    return linkOf(node).lastMs > 2 * medianMs + limits.fragmentLagMs;
+  };
+  const isBehind = (node: number): boolean => {
+    return linkOf(node).backlogBytes > limits.fragmentBacklogBytesMax && isLagging(node);
+  };
   return {
+    isLagging,
     get devices(): WriteDevices['devices'] {
       const zoneOf = zones();
       return nodes().map(({ node, isReachable, isLeaving }) => ({
@@ -20,7 +38,7 @@ export function nodesAsDevices(
         role: 'active',
         state: isReachable ? 'healthy' : 'failed',
         isWritable: !isLeaving,
-        isDoubtful: !isReachable,
+        isDoubtful: !isReachable || isBehind(node),
         isFull: false,
       }));
     },
@@ -32,9 +50,16 @@ export function nodesAsDevices(
         node === undefined
           ? Promise.reject(gone(device))
           : sendFragment(kernel, node, name, { memory, offset, bytes, isWanted });
+      const [link, beganMs] = [linkOf(device), clock.monotonicMs()];
+      link.backlogBytes += bytes;
+      const end = (error: ThemisError | null): void => {
+        link.backlogBytes -= bytes;
+        link.lastMs = clock.monotonicMs() - beganMs;
+        done(error);
+      };
       appended.then(
-        () => done(null),
-        (error: unknown) => done(asThemisError(error, `sending a fragment to node ${device}`)),
+        () => end(null),
+        (error: unknown) => end(asThemisError(error, `sending a fragment to node ${device}`)),
       );
     },
     // Writers use it only to report missing fragments, which the leader's survey finds anyway.
