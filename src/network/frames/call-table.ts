@@ -2,6 +2,7 @@
  * A call described once, as a row of codecs. `Caller.call` writes the arguments and reads the
  * answer by that row, and `servedCalls` does the reverse at the other end.
  */
+import { handOver } from '../../runtime/base/index.ts';
 import {
   type BodyReader,
   bodyOf,
@@ -38,6 +39,8 @@ export interface TableCall<Takes extends ArgumentCodecs, Read, Written = never> 
   readonly isWrite: boolean | ((asked: readonly unknown[]) => boolean);
   /** The call frees something at the other end, so it is sent however many calls are open. */
   readonly makesRoom: boolean;
+  /** The last argument is bytes that end the body, and may be long. */
+  readonly isBulk?: boolean;
   /** The call reads or closes a pin: see Caller. A function decides by the arguments. */
   readonly usesPin: boolean | ((asked: readonly unknown[]) => boolean);
 }
@@ -92,7 +95,7 @@ export function answerOf<Read, Written>(
     encode: (answer) => {
       // From Node's pool: the outbox copies a short answer, and its own memory would cost more.
       const room = Buffer.allocUnsafe(bytesOf?.(answer) ?? shortAnswerBytes);
-      return bodyOf((body) => codec.write(body, answer), room);
+      return handOver(bodyOf((body) => codec.write(body, answer), room));
     },
     decode: (body, asked) => codec.read(body ?? noBody, asked),
   };

@@ -21,6 +21,7 @@ import {
 import type { ArgumentCodecs, SentArguments, TableCall } from './call-table.ts';
 import { Connection, type ConnectionDeps } from './connection.ts';
 import { kinds, readError } from './message.ts';
+import { isLong } from './outbox.ts';
 
 /** Reads an answer; `null` for a call that succeeded without a result. */
 type Decode<T> = (body: BodyReader | null) => T;
@@ -149,9 +150,13 @@ export class Caller {
     const usesPin = typeof method.usesPin === 'boolean' ? method.usesPin : method.usesPin(asked);
     const isAdmitted = makesRoom || (usesPin && this.#isRetired);
     const body = isAdmitted ? this.#begin(number, usesPin) : this.begin(number);
-    for (let at = 0; at < takes.length; at++) takes[at]?.write(body, asked[at] as never);
+    const last = method.isBulk ? (asked.at(-1) as unknown as Uint8Array) : undefined;
+    const tail = last !== undefined && isLong(last) ? last : undefined;
+    const count = tail === undefined ? takes.length : takes.length - 1;
+    for (let at = 0; at < count; at++) takes[at]?.write(body, asked[at] as never);
     const decode = (answer: BodyReader | null) => gives.decode(answer, asked);
-    return this.#send(decode, typeof isWrite === 'boolean' ? isWrite : isWrite(asked), usesPin);
+    const writes = typeof isWrite === 'boolean' ? isWrite : isWrite(asked);
+    return this.#send(decode, writes, usesPin, tail);
   }
 
   /**
@@ -233,8 +238,8 @@ export class Caller {
     return body;
   }
 
-  #send<T>(decode: Decode<T>, isWrite: boolean, usesPin = false): Promise<T> {
-    this.#connection.out.end();
+  #send<T>(decode: Decode<T>, isWrite: boolean, usesPin = false, tail?: Uint8Array): Promise<T> {
+    this.#connection.out.end(tail);
     const number = this.#next;
     return new Promise<T>((resolve, reject) => {
       this.#open.add(new OpenCall({ number, resolve, reject, decode, isWrite, usesPin }));

@@ -6,7 +6,15 @@ import { assert, isThemisError, malformed, ThemisError } from '../../runtime/bas
 import { type BodyReader, bodyReader } from '../../runtime/codec/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import type { FramePort, TimerHandle, Timers } from '../../runtime/io/index.ts';
-import { headBytes, kinds, mark, protocols, readError, writeError } from './message.ts';
+import {
+  freeReceived,
+  headBytes,
+  kinds,
+  mark,
+  protocols,
+  readError,
+  writeError,
+} from './message.ts';
 import { FrameOutbox, messageFrame } from './outbox.ts';
 
 export interface ConnectionDeps {
@@ -224,7 +232,9 @@ export class Connection {
     this.#parts.delete(number);
     assert(bytes <= this.#partBytes, 'the parts of a message are counted');
     this.#partBytes -= bytes;
-    return Buffer.concat([...chunks, last], bytes + last.length);
+    const body = Buffer.concat([...chunks, last], bytes + last.length);
+    for (const part of [...chunks, last]) freeReceived(part);
+    return body;
   }
 
   #checkIdle(): void {

@@ -32,6 +32,7 @@ export {
 } from './call-table.ts';
 export { Caller, type CallerDeps, OpenCalls } from './caller.ts';
 export { greetingOf, withGreeting } from './connection.ts';
-export { readError, writeError } from './message.ts';
+export { freeReceived, readError, writeError } from './message.ts';
+export { partsOf } from './outbox.ts';
 export { RefusedCalls } from './refused-calls.ts';
 export { type Resource, Resources } from './resources.ts';

@@ -15,6 +15,8 @@
  */
 import {
   faultHints,
+  freeBytes,
+  freedBytesMin,
   isErrorCode,
   isThemisError,
   messageOf,
@@ -40,6 +42,13 @@ export const mark = 0x53_4d_48_54;
 
 /** The protocol versions that this release supports. Version 1 was JSON. */
 export const protocols = { oldest: 2, newest: 2 } as const;
+
+/** Frees long bytes of a received message, unless their memory has room for another message. */
+export function freeReceived(bytes: Uint8Array): void {
+  const { buffer, byteOffset, length } = bytes;
+  const isAlone = byteOffset < 2 * headBytes && byteOffset + length === buffer.byteLength;
+  if (isAlone && length >= freedBytesMin) freeBytes(bytes);
+}
 
 export function writeError(out: BodyWriter, error: unknown): void {
   const isOurs = isThemisError(error);

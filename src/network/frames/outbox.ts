@@ -5,7 +5,13 @@
  * are under way together, and the rest wait in their order.
  */
 
-import { assert, Deferred } from '../../runtime/base/index.ts';
+import {
+  assert,
+  copyShared,
+  Deferred,
+  freeHandedOver,
+  handOver,
+} from '../../runtime/base/index.ts';
 import { BodyWriter } from '../../runtime/codec/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import type { FramePort } from '../../runtime/io/index.ts';
@@ -93,11 +99,12 @@ export class FrameOutbox {
     return out;
   }
 
-  end(): void {
+  /** `tail` ends the body. It is copied straight into the frames of its parts. */
+  end(tail?: Uint8Array): void {
     this.#isOpen = false;
     const out = this.#open;
     const bodyBytes = out.at - this.#messageAt - headBytes;
-    if (bodyBytes > limits.messagePartBytes) this.#split();
+    if (tail !== undefined || bodyBytes > limits.messagePartBytes) this.#split(tail);
     else out.setU32(this.#messageAt, bodyBytes);
     if (this.#isDeferred) return;
     this.#isDeferred = true;
@@ -184,23 +191,24 @@ export class FrameOutbox {
     this.#open = new BodyWriter(this.#isUsedUp ? noRoom : left);
     this.#doneAt = -1;
     this.#waitingBytes += frame.length;
-    this.#full.push(frame);
+    this.#full.push(this.#isUsedUp && frame.byteOffset === 0 ? handOver(frame) : frame);
   }
 
   /** Splits the long message that ends the frame into parts, which keep its place in the order. */
-  #split(): void {
+  #split(tail: Uint8Array = noRoom): void {
     const out = this.#open;
     const [kind, number] = [
       out.view()[this.#messageAt + 4] as number,
       out.getU32(this.#messageAt + 5),
     ];
     const body = out.view(this.#messageAt + headBytes);
+    const parts = [body, tail].flatMap((bytes) => [...partsOf(bytes)]);
+    const frames = parts.map((part, at) => {
+      return messageFrame(at === parts.length - 1 ? kind : kinds.part, number, part);
+    });
     out.at = this.#messageAt;
     if (out.at > 0) this.#sealOpen();
-    for (let at = 0; at < body.length; at += limits.messagePartBytes) {
-      const isLast = at + limits.messagePartBytes >= body.length;
-      const part = body.subarray(at, at + limits.messagePartBytes);
-      const frame = messageFrame(isLast ? kind : kinds.part, number, part);
+    for (const frame of frames) {
       this.#waitingBytes += frame.length;
       this.#full.push(frame);
     }
@@ -226,12 +234,20 @@ export class FrameOutbox {
     const part = body.subarray(at, at + limits.messagePartBytes);
     long.at += part.length;
     const isLast = long.at === body.length;
+    const frame = messageFrame(isLast ? kinds.answer : kinds.part, number, part);
     if (isLast) {
+      freeHandedOver(body);
       long.sent.resolve();
       this.#beginQueued();
     } else this.#long.push(long);
     this.#waitingBytes += headBytes;
-    return messageFrame(isLast ? kinds.answer : kinds.part, number, part);
+    return frame;
+  }
+}
+
+export function* partsOf(bytes: Uint8Array): Generator<Uint8Array, undefined> {
+  for (let at = 0; at < bytes.length; at += limits.messagePartBytes) {
+    yield bytes.subarray(at, at + limits.messagePartBytes);
   }
 }
 
@@ -240,6 +256,6 @@ export function messageFrame(kind: number, number: number, body: Uint8Array): Ui
   frame.u32(body.length);
   frame.u8(kind);
   frame.u32(number);
-  frame.rest(body);
-  return frame.view();
+  copyShared(frame.room(body.length), 0, body);
+  return handOver(frame.view());
 }

@@ -40,6 +40,12 @@ export const sharedWaveBytes = 512 * KiB;
 export const sharedWaveMsMax = 10;
 /** Chunks of a stream that may be in flight. */
 export const streamWindowChunks = 8;
+/** Once a node has taken a window of an upload, its chunks grow to this size. */
+export const streamChunkBytesMax = 1 * MiB;
+/** The widest window of a download. */
+export const streamAheadBytesMax = 8 * MiB;
+/** The windows of all downloads of one connection. */
+export const streamPoolBytes = 32 * MiB;
 /** A session without a call for this long is idle: it lets its process exit. */
 export const clientIdleMs = 1_000;
 /** Delay before a client that found a node unreachable refreshes its list of nodes. */

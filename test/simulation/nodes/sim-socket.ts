@@ -80,7 +80,8 @@ export class SimSocket extends EventEmitter implements ByteSocket {
 
   write(chunk: Uint8Array): boolean {
     if (this.destroyed || this.#isEnding) return false;
-    this.#push(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength));
+    // A copy, because the reader may free it.
+    this.#push(Buffer.from(chunk));
     this.#isAwaited ||= this.writableLength > 0;
     return !this.#isAwaited;
   }

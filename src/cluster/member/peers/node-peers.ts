@@ -113,7 +113,7 @@ export class NodePeers {
 
   #fragmentsAt(peer: NodeRecord): RemoteFragments {
     const { node, state } = peer;
-    const session = this.#table.session(peer, 'fragments');
+    const session = this.#table.session(peer, 'values');
     const known = this.#fragments.get(session);
     if (known?.state === state) return known.remote;
     const { record, gossip } = this.#node;

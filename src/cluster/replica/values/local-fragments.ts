@@ -4,7 +4,14 @@
  */
 
 import type { ReportWork } from '../../../runtime/background/index.ts';
-import { harmless, must, ThemisError, Waiters } from '../../../runtime/base/index.ts';
+import {
+  copyShared,
+  handOver,
+  harmless,
+  must,
+  ThemisError,
+  Waiters,
+} from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import { SystemError } from '../../../runtime/io/index.ts';
 import {
@@ -117,7 +124,7 @@ export class LocalFragments implements FragmentNode {
   append(name: FragmentName, { memory, offset, bytes, isWanted }: SealedBytes): Promise<void> {
     return this.#slab.withSlot(bytes, async (own) => {
       if (isWanted?.() === false) return;
-      this.#slab.bytes.set(memory.bytes.subarray(offset, offset + bytes), own);
+      copyShared(this.#slab.bytes, own, memory.bytes.subarray(offset, offset + bytes));
       await this.#store(name, own, bytes);
     });
   }
@@ -153,7 +160,7 @@ export class LocalFragments implements FragmentNode {
     const isPossible = bytes > limits.blockBytes && bytes % limits.blockBytes === 0;
     if (!isPossible || bytes > limits.fragmentsArrivingBytes) throw notSound(name, 'its length');
     await this.#slab.withSlot(bytes, async (offset) => {
-      this.#slab.bytes.set(sealed, offset);
+      copyShared(this.#slab.bytes, offset, sealed);
       const { digest } = sealedFragment(this.#slab.bytes, offset);
       const why = await backend.blobCompute.run('check-arrived', {
         slab: this.#slab.posted,
@@ -171,7 +178,7 @@ export class LocalFragments implements FragmentNode {
   async copied(expected: ExpectedFragment, bytes: number): Promise<Uint8Array | undefined> {
     let copy: Uint8Array | undefined;
     await this.read(expected, bytes, (sealed) => {
-      copy = new Uint8Array(sealed);
+      copy = handOver(Buffer.allocUnsafeSlow(bytes).fill(sealed));
     });
     return copy;
   }

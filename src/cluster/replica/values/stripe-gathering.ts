@@ -3,7 +3,7 @@
  * Every fragment is verified against the manifest. A fetch that takes `fragmentHedgeMs` is hedged:
  * other fragments are fetched beside it, and its node is asked last until it answers.
  */
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { copyShared, isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import { type Timers, within } from '../../../runtime/io/index.ts';
 import {
@@ -149,7 +149,7 @@ class Gathering {
     const name = { blob: this.#manifest.blob, stripe: this.#stripe, number };
     const take = (sealed: Uint8Array): void => {
       if (!this.#takesFragments) return;
-      slab.bytes.set(sealed, this.#offset + number * this.#stride);
+      copyShared(slab.bytes, this.#offset + number * this.#stride, sealed);
       this.#fetched.set(number, node);
     };
     const end = (isSound: boolean): void => {

@@ -7,7 +7,14 @@
  * The server answers each `open` with exactly one `status`; the client may then open the next call.
  */
 
-import { malformed, messageOf, type ThemisError } from '../../../runtime/base/index.ts';
+import {
+  freeBytes,
+  freedBytesMin,
+  freeHandedOver,
+  malformed,
+  messageOf,
+  type ThemisError,
+} from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import type { ByteSocket, Timers } from '../../../runtime/io/index.ts';
 import { partHeadBytes, writePartHead } from '../bytes-message.ts';
@@ -100,10 +107,12 @@ export class RecordReader {
     this.#taker = taker;
   }
 
-  /** Must not be called again after it has thrown. */
+  /** May free the chunk. Must not be called again after it has thrown. */
   push(chunk: Buffer): void {
     const bytes = this.#head === null ? chunk : Buffer.concat([this.#head, chunk]);
     this.#head = null;
+    const isBulk = (this.#partial?.body?.length ?? 0) >= freedBytesMin;
+    let isViewed = false;
     let at = this.#partial === null ? 0 : this.#fill(this.#partial, bytes);
     while (bytes.length - at >= headBytes) {
       const kind = bytes[at] as number;
@@ -116,9 +125,13 @@ export class RecordReader {
         const body = isAdmitted ? Buffer.allocUnsafe(length) : null;
         this.#partial = { kind, body, missingBytes: length };
         this.#fill(this.#partial, bytes.subarray(start));
-      } else if (isAdmitted) this.#taker.take(kind, bytes.subarray(start, at));
+      } else if (isAdmitted) {
+        isViewed = true;
+        this.#taker.take(kind, bytes.subarray(start, at));
+      }
     }
     if (at < bytes.length) this.#head = Buffer.from(bytes.subarray(at));
+    if (isBulk && !isViewed && chunk.length === chunk.buffer.byteLength) freeBytes(chunk);
   }
 
   /** Adds bytes to an incomplete record; returns how many it used. */
@@ -185,7 +198,11 @@ export class RecordWriter {
     if (partBytes > 0) writePartHead(first, headBytes, body.length);
     if (isCopied) first.set(body, bodyAt);
     this.#socket.write(first);
-    if (!isCopied) this.#socket.write(body);
+    if (isCopied) return;
+    const written = (error?: Error | null): void => {
+      if (!error) freeHandedOver(body);
+    };
+    this.#socket.write(body, body.length < freedBytesMin ? undefined : written);
   }
 
   readonly #flush = (): void => {

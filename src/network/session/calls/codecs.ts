@@ -7,7 +7,7 @@ import {
   type TrackedPoint,
   type TransactionOperation,
 } from '../../../protocols/transaction/index.ts';
-import { type KeyRange, malformed } from '../../../runtime/base/index.ts';
+import { freeHandedOver, type KeyRange, malformed } from '../../../runtime/base/index.ts';
 import {
   allOf,
   type BodyReader,
@@ -375,7 +375,9 @@ export const keyRead = fields<KeyRead>({
   value: {
     write: (body, value) => {
       flag.write(body, value !== undefined);
-      if (value !== undefined) body.rest(value);
+      if (value === undefined) return;
+      body.rest(value);
+      freeHandedOver(value);
     },
     read: (body) => (flag.read(body) ? retainable(body.rest()) : undefined),
   },

@@ -106,6 +106,7 @@ const defaults = {
   isWrite: false,
   makesRoom: false,
   usesPin: false,
+  isBulk: false,
   changes: null,
   isDirect: false,
   load: null,
@@ -174,6 +175,7 @@ const bytesOrNone = orDone(undefined, rawAnswer);
 const changes = { changes: 'shard' } as const;
 const writes = { changes: 'shard', isWrite: true } as const;
 const commits = { changes: 'shards', isWrite: true } as const;
+const isBulk = { isBulk: true } as const;
 const isWrite = { isWrite: true } as const;
 const readsValues = { readsValues: true } as const;
 const reads = { ...readsValues, load: 'read' } as const;
@@ -231,7 +233,7 @@ export const methods = {
   // Values in chunks.
   nextChunk: row(47, read.open, [resource], bytesOrNone),
   /** An empty chunk ends the value. */
-  addChunk: row(49, write.open, [resource, payload], done),
+  addChunk: row(49, write.open, [resource, payload], done, isBulk),
 
   // Whole stores.
   put: row(40, owner, [a.keyView, payload], done, isWrite),
@@ -421,7 +423,7 @@ export const methods = {
   keyOfValue: row(250, node, [a.manifest], bytesOrNone),
 
   // Their fragments: see FragmentNode.
-  appendFragment: row(62, node, [fragment, payload], done),
+  appendFragment: row(62, node, [fragment, payload], done, isBulk),
   readFragment: row(63, node, [plain(c.expectedFragment), plain(c.fragmentBytes)], bytesOrNone),
   findFragments: row(64, node, [a.manifests, plain(c.trailing(c.repairFence))], answerOf(c.keys)),
   verifyFragments: row(90, node, [a.number, a.number, a.manifest], aNumber),

@@ -8,11 +8,14 @@ import type { Caller } from '../../frames/index.ts';
 import { type Answered, callOf, closeResource } from '../calls/binding.ts';
 import { methods } from '../calls/table.ts';
 
-/** The large values of a cluster at one node. */
-export function remoteValues(answered: Answered): ValueService {
+/** By connection: the memory for chunks that readers have not asked for yet. */
+const pools = new WeakMap<Caller, { freeBytes: number }>();
+
+/** The large values of a cluster at one node. Their bytes take the connection of `inBulk`. */
+export function remoteValues(answered: Answered, inBulk: Answered): ValueService {
   return {
     stage: (chunks, begun) => {
-      return answered(async (caller) => {
+      return inBulk(async (caller) => {
         const number = caller.newResource();
         const staged =
           begun === undefined
@@ -29,7 +32,7 @@ export function remoteValues(answered: Answered): ValueService {
       abandoned.catch(harmless('the node deletes the value later'));
     },
     async *read(manifest, range) {
-      yield* await answered(async (caller) => {
+      yield* await inBulk(async (caller) => {
         const number = caller.newResource();
         return readChunks(caller, number, caller.call(methods.readValue, number, range, manifest));
       });
@@ -37,18 +40,29 @@ export function remoteValues(answered: Answered): ValueService {
   };
 }
 
-/** The chunks of the value that the call `opened` opens under this number. */
+/**
+ * The chunks of the value that the call `opened` opens under this number. The window doubles
+ * whenever the reader has to wait. Without memory in the pool, each chunk takes a round trip.
+ */
 export async function* readChunks(
   caller: Caller,
   number: number,
   opened: Promise<void>,
 ): AsyncGenerator<Buffer, void, undefined> {
   const asked: Promise<Buffer | undefined>[] = [];
+  const pool = pools.getOrInsert(caller, { freeBytes: limits.streamPoolBytes });
+  let windowBytes = 0;
+  let wantedBytes = 4 * limits.messagePartBytes;
+  let arrived = 0;
   try {
     for (;;) {
-      while (asked.length < limits.streamWindowChunks) {
+      if (arrived-- === 0) wantedBytes = Math.min(2 * wantedBytes, limits.streamAheadBytesMax);
+      const growth = Math.min(wantedBytes - windowBytes, pool.freeBytes);
+      pool.freeBytes -= growth;
+      windowBytes += growth;
+      while (asked.length === 0 || asked.length * limits.messagePartBytes < windowBytes) {
         const ahead = caller.call(methods.nextChunk, number);
-        ahead.catch(harmless('it is awaited below, unless the reader has stopped'));
+        ahead.then(() => arrived++, harmless('it is awaited below, unless the reader has stopped'));
         asked.push(ahead);
       }
       const [, chunk] = await Promise.all([opened, asked.shift()]);
@@ -56,6 +70,7 @@ export async function* readChunks(
       yield chunk;
     }
   } finally {
+    pool.freeBytes += windowBytes;
     closeResource(caller, number);
   }
 }
@@ -86,6 +101,8 @@ export async function sendChunks(
   isCut: () => boolean = () => false,
 ): Promise<void> {
   const inFlight: Promise<void>[] = [];
+  /** Small at first: the other end holds a window for each value that waits for its turn. */
+  let pieceBytes: number = limits.messagePartBytes;
   let isOver = false;
   const over = written.finally(() => {
     isOver = true;
@@ -98,9 +115,12 @@ export async function sendChunks(
   };
   try {
     for (let chunk = await source.next(); chunk !== null && !isOver; chunk = await source.next()) {
-      for (let at = 0; at < chunk.length && !isOver; at += limits.messagePartBytes) {
-        const count = inFlight.push(send(chunk.subarray(at, at + limits.messagePartBytes)));
-        if (count >= limits.streamWindowChunks) await Promise.race([inFlight.shift(), over]);
+      for (let at = 0; at < chunk.length && !isOver;) {
+        const count = inFlight.push(send(chunk.subarray(at, at + pieceBytes)));
+        at += pieceBytes;
+        if (count < limits.streamWindowChunks) continue;
+        await Promise.race([inFlight.shift(), over]);
+        pieceBytes = limits.streamChunkBytesMax;
       }
     }
     if (!isOver) await (isCut() ? caller.call(methods.cutValue, number) : send(new Uint8Array(0)));

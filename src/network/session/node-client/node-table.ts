@@ -16,10 +16,10 @@ import { RemoteShard } from './remote-shard.ts';
  * Each lane has its own connection to a node.
  *
  *   calls      reads and writes of shards, and a client's other queries
- *   fragments  fragments of large values, which would delay small calls
+ *   values     large values and their fragments, which would delay small calls
  *   direct     never relayed: audited calls, and the reports by which a node judges its own links
  */
-export type SessionLane = 'calls' | 'fragments' | 'direct';
+export type SessionLane = 'calls' | 'values' | 'direct';
 
 export interface ListedNode {
   readonly node: number;
@@ -92,9 +92,10 @@ export class NodeTable {
   /** A node's replica of a group, on the lane `calls`. */
   shard(listed: ListedNode, group: number): RemoteShard {
     const { shards } = this.#row(listed);
-    const shard = shards.get(group) ?? new RemoteShard(this.session(listed, 'calls'), group);
-    shards.set(group, shard);
-    return shard;
+    return shards.getOrInsertComputed(group, () => {
+      const bulk = this.session(listed, 'values');
+      return new RemoteShard(this.session(listed, 'calls'), group, bulk);
+    });
   }
 
   /** Opens an unrelayed connection that the caller owns and closes. */

@@ -4,6 +4,7 @@ import { limits } from '../../../runtime/config/index.ts';
 import { pause, retrying } from '../../../runtime/io/index.ts';
 import type { ExpectedFragment, FragmentName } from '../../../storage/device/index.ts';
 import type { FragmentNode, SealedBytes } from '../../../store/contract/index.ts';
+import { freeReceived } from '../../frames/index.ts';
 import type { CallPolicy } from '../../resilience/index.ts';
 import { type Answered, callOf } from '../calls/binding.ts';
 import { methods } from '../calls/table.ts';
@@ -85,6 +86,7 @@ export class RemoteFragments implements FragmentNode {
     const sealed = await this.#call((caller) => caller.call(methods.readFragment, expected, bytes));
     if (sealed?.length !== bytes) return false;
     use(sealed);
+    freeReceived(sealed);
     return true;
   }
 }

@@ -80,14 +80,17 @@ export class RemoteShard extends ShardProxy implements ShardService {
   readonly clear: ShardService['clear'];
   readonly witness: NonNullable<ShardService['witness']>;
 
-  constructor(node: RemoteNode, group: number) {
+  /** `bulk`: the session for the bytes of large values, unless `node` needs a relay. */
+  constructor(node: RemoteNode, group: number, bulk = node) {
     const answered = answeredBy(node);
     const at = atShard(answered, group);
     super(at);
     this.#node = node;
     this.#answered = answered;
     this.group = group;
-    this.values = remoteValues(answered);
+    this.values = remoteValues(answered, (work) => {
+      return answeredBy(node.link === 'relayed' ? node : bulk)(work);
+    });
     this.commits = {
       ...proxyOf('commits', at),
       track: (request) => this.#answeredScan((caller) => trackAt(caller, group, request)),

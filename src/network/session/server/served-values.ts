@@ -4,7 +4,13 @@ import { harmless, malformed, ThemisError, Waiters } from '../../../runtime/base
 import { limits } from '../../../runtime/config/index.ts';
 import type { ServedFragments, ServedValues } from '../../../store/contract/index.ts';
 import type { SnapshotPin } from '../../../store/scans/index.ts';
-import type { Handlers, Resource, Resources } from '../../frames/index.ts';
+import {
+  freeReceived,
+  type Handlers,
+  partsOf,
+  type Resource,
+  type Resources,
+} from '../../frames/index.ts';
 import { handlersOf } from '../calls/binding.ts';
 import { StripedValue, type ValueCaller } from './striped-value.ts';
 
@@ -47,7 +53,10 @@ export function clusterValueHandlers(
 
 export function fragmentHandlers(fragments: () => ServedFragments): Handlers {
   return handlersOf({
-    appendFragment: (name, sealed) => fragments().arrived(name, sealed),
+    appendFragment: (name, sealed) =>
+      fragments()
+        .arrived(name, sealed)
+        .finally(() => freeReceived(sealed)),
     readFragment: (expected, bytes) => fragments().copied(expected, bytes),
     findFragments: (manifests, fence) => fragments().find(manifests, fence),
     verifyFragments: (first, end, manifest) => fragments().verify(first, end, manifest),
@@ -84,11 +93,7 @@ export class ServedValue implements Resource {
 async function* piecesOf(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, undefined, undefined> {
-  for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; at += limits.messagePartBytes) {
-      yield chunk.subarray(at, at + limits.messagePartBytes);
-    }
-  }
+  for await (const chunk of chunks) yield* partsOf(chunk);
   return undefined;
 }
 
@@ -149,6 +154,7 @@ export class ArrivingValue implements Resource, AsyncIterable<Uint8Array> {
       if (chunk !== undefined) {
         chunk.taken();
         yield chunk.bytes;
+        freeReceived(chunk.bytes);
       } else if (this.#isClosed) {
         throw new ThemisError('THEMIS_ABORTED', 'The value was cut off; nothing was replaced.');
       } else if (this.#isWhole) return;

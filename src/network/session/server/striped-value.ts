@@ -10,7 +10,7 @@
  * in any order never wait for each other without end. Only `#stripes` refers to their bytes; a
  * suspended generator would keep them alive.
  */
-import { harmless, must } from '../../../runtime/base/index.ts';
+import { freeHandedOver, harmless, must } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
 import type { StripeRange } from '../../../storage/blob/index.ts';
@@ -126,7 +126,11 @@ export class StripedValue implements Resource {
   /** A stripe stays in memory until its read has ended, and its pieces have left the process. */
   #drop(count: number): void {
     for (const { bytes, holding } of this.#stripes.splice(0, count)) {
-      bytes.then(this.#reader.whenSent).then(holding.release, holding.release);
+      const sent = async (stripe: Buffer): Promise<void> => {
+        await this.#reader.whenSent(stripe);
+        freeHandedOver(stripe);
+      };
+      bytes.then(sent).then(holding.release, holding.release);
     }
   }
 }

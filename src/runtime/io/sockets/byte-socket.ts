@@ -19,7 +19,7 @@ export interface ByteSocket {
   resume(): unknown;
   cork(): void;
   uncork(): void;
-  write(chunk: Uint8Array): boolean;
+  write(chunk: Uint8Array, written?: (error?: Error | null) => void): boolean;
   destroy(error?: Error): unknown;
   /** Sends the end after the written bytes; the other end then closes. */
   end(): unknown;

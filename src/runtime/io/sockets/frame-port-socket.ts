@@ -77,9 +77,11 @@ class SocketFramePort implements FramePort {
       if (this.#partBytes < this.#neededBytes) return;
       rest = Buffer.concat(this.#parts, this.#partBytes);
     }
+    // The listener may free a frame that fills the buffer.
+    const end = rest.length;
     let at = 0;
     this.#neededBytes = headBytes;
-    while (rest.length - at >= headBytes) {
+    while (end - at >= headBytes) {
       const length = rest.readUInt32LE(at);
       if (length > limits.frameBytesMax) {
         const message = `A frame of ${length} bytes came; ${limits.frameBytesMax} is the limit.`;
@@ -88,13 +90,13 @@ class SocketFramePort implements FramePort {
         return;
       }
       this.#neededBytes = headBytes + length;
-      if (rest.length - at < this.#neededBytes) break;
+      if (end - at < this.#neededBytes) break;
       this.listener.received(rest.subarray(at + headBytes, at + this.#neededBytes));
       at += this.#neededBytes;
       this.#neededBytes = headBytes;
       if (this.#socket.destroyed) return;
     }
-    this.#partBytes = rest.length - at;
+    this.#partBytes = end - at;
     this.#parts = this.#partBytes === 0 ? [] : [rest.subarray(at)];
   }
 }
