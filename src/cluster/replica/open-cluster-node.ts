@@ -296,7 +296,8 @@ async function openValues(
     const devices = fragments.opened?.devices ?? [];
     return replacedBytesMax(options.snapshotLogBytes, log.spaceLeft, devices);
   };
-  const values = new ClusterValues({ backend, options, ...cluster, replacedBytesMax: bytesMax });
+  const own = { backend, options, fragments, replacedBytesMax: bytesMax };
+  const values = new ClusterValues({ ...own, ...cluster });
   undo.add(() => values.close());
   return { fragments, values, replacedBytesMax: bytesMax };
 }

@@ -23,7 +23,7 @@ export type { BlobNames } from './blob-generation.ts';
 export { type BlobExtent, BlobPins } from './blob-pins.ts';
 export type { BlobDevices, WriteDevices } from './blob-ports.ts';
 export { type ByteRange, partsOfRange, readInChunks } from './blob-read-stream.ts';
-export { BlobReader } from './blob-reader.ts';
+export { BlobReader, type ReaderDeps } from './blob-reader.ts';
 export { BlobStore } from './blob-store.ts';
 export {
   type BlobCompute,

@@ -21,7 +21,8 @@ function hangDevice(machine: SimMachine): void {
   const { blobCompute } = backendOf(machine);
   const { run } = blobCompute;
   blobCompute.run = (task, ...rest) => {
-    return task === 'read-back' ? new Promise(() => undefined) : run(task, ...rest);
+    const isRead = task === 'read-back' || task === 'read-pieces';
+    return isRead ? new Promise(() => undefined) : run(task, ...rest);
   };
   must(machine.fragments?.opened, 'it has fragments').append = () => undefined;
 }

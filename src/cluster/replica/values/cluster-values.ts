@@ -4,7 +4,7 @@
  *
  *   stage    chunks -> stripes -> encode -> one fragment to each node -> manifest
  *   name     the manifest is the value of a key in the log of its shard
- *   read     manifest -> find the fragments -> verify, reconstruct missing ones -> bytes
+ *   read     manifest -> this node's fragments, or else find and fetch others -> verify -> bytes
  *
  * A staged value is *kept* (protected from garbage collection) until a write names it, or for
  * `unnamedValueMs`. A write is refused unless its value is kept, so the log never refers to deleted
@@ -13,17 +13,18 @@
 import {
   assert,
   ByteQueue,
+  handOver,
+  harmless,
   isThemisError,
   must,
   ThemisError,
 } from '../../../runtime/base/index.ts';
 import { limits, type ValidatedOptions } from '../../../runtime/config/index.ts';
-import { type Clock, keepAlivePause } from '../../../runtime/io/index.ts';
+import { type Clock, keepAlivePause, within } from '../../../runtime/io/index.ts';
 import {
   type BlobDevices,
   type BlobNames,
   BlobPins,
-  BlobReader,
   BlobWrites,
   type ByteRange,
   type Code,
@@ -66,7 +67,7 @@ import {
 } from './cluster-code.ts';
 import { ClusterFragmentHosts } from './cluster-fragment-hosts.ts';
 import { countPresent, countWholeCopies, FragmentSearch } from './fragment-search.ts';
-import { LocalFragments } from './local-fragments.ts';
+import { LocalFragments, readerOf } from './local-fragments.ts';
 import { nodesAsDevices } from './nodes-as-devices.ts';
 import { RecentValues } from './recent-values.ts';
 import { type GatheringDeps, gather, type Holder } from './stripe-gathering.ts';
@@ -77,6 +78,7 @@ export interface ClusterValuesDeps {
     Redundancies;
   readonly clusterId: Uint8Array;
   readonly node: number;
+  readonly fragments: LocalFragments;
   /** Every node of the cluster, this one first. */
   readonly nodes: () => readonly FragmentNode[];
   /** The zone of each node, by its number; empty for an embedded cluster. */
@@ -124,6 +126,7 @@ export class ClusterValues implements ValueService, ServedValues {
   readonly #kept: RecentValues;
   /** See GatheringDeps. */
   readonly #late = new Set<number>();
+  readonly #downloads = { freeBytes: limits.downloadPoolBytes };
   #isClosed = false;
 
   constructor(deps: ClusterValuesDeps) {
@@ -251,16 +254,8 @@ export class ClusterValues implements ValueService, ServedValues {
   readSync(bytes: Uint8Array): Buffer {
     const { backend, clusterId, nodes } = this.#deps;
     const manifest = decodeManifest(backend.kernel.kernel, bytes);
-    const reader = new BlobReader({
-      ...backend,
-      devices: allDevices(nodes()),
-      kernel: backend.kernel.kernel,
-      coding: backend.coding().kernel,
-      compute: backend.blobCompute,
-      reads: null,
-      clusterId,
-      damaged: () => undefined,
-    });
+    const devices = allDevices(nodes());
+    const reader = readerOf(backend, { devices, clusterId, reads: null, damaged: () => undefined });
     try {
       return reader.readSync(manifest);
     } finally {
@@ -306,9 +301,21 @@ export class ClusterValues implements ValueService, ServedValues {
   async *read(bytes: Uint8Array, range: ByteRange): AsyncGenerator<Buffer, void, undefined> {
     const value = this.open(bytes, range);
     try {
-      yield* readInChunks(value.parts, value.read);
+      // Other nodes send whole fragments, so their stripes are not split into chunks.
+      const isOwn = this.#deps.fragments.has(this.#decode(bytes), value.parts);
+      yield* readInChunks(value.parts, value.read, isOwn ? this.#downloads : undefined);
     } finally {
       value.close();
+    }
+  }
+
+  async readWhole(bytes: Uint8Array): Promise<Buffer> {
+    const { parts, read, close } = this.open(bytes, {});
+    try {
+      const own = await this.#readOwn(this.#decode(bytes), parts);
+      return own ?? Buffer.concat(await Array.fromAsync(readInChunks(parts, read)));
+    } finally {
+      close();
     }
   }
 
@@ -317,6 +324,8 @@ export class ClusterValues implements ValueService, ServedValues {
     const parts = partsOfRange(manifest, range);
     let search: ValueSearch | undefined;
     const read = async (part: StripeRange): Promise<Buffer> => {
+      const own = await this.#readOwn(manifest, [part]);
+      if (own !== undefined) return own;
       for (let attempt = 1; ; attempt++) {
         search ??= this.#searchFor(bytes);
         const known: ValueSearch = search;
@@ -410,6 +419,19 @@ export class ClusterValues implements ValueService, ServedValues {
   #decode(manifest: Uint8Array): Manifest {
     if (this.#isClosed) throw new ThemisError('THEMIS_CLOSED', 'The node was stopped.');
     return decodeManifest(this.#deps.backend.kernel.kernel, manifest);
+  }
+
+  /** Undefined if this node's fragments are too few, damaged or late. */
+  async #readOwn(manifest: Manifest, parts: readonly StripeRange[]): Promise<Buffer | undefined> {
+    const { fragments, node, backend } = this.#deps;
+    if (this.#late.has(node) || !fragments.has(manifest, parts)) return undefined;
+    const read = fragments.readRanges(manifest, parts);
+    const ended = read.then(handOver, harmless('other nodes have the value'));
+    return within(backend.timers, limits.fragmentHedgeMs, ended, () => {
+      this.#late.add(node);
+      void ended.then(() => this.#late.delete(node));
+      return undefined;
+    });
   }
 
   #readPart(manifest: Manifest, part: StripeRange, holders: readonly Holder[]): Promise<Buffer> {

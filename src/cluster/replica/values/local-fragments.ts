@@ -16,12 +16,16 @@ import { limits } from '../../../runtime/config/index.ts';
 import { SystemError } from '../../../runtime/io/index.ts';
 import {
   type BlobExtent,
+  BlobReader,
   decodeManifest,
   digestOf,
   fragmentStride,
   isSamePlace,
+  type Manifest,
+  type ReaderDeps,
   type RepairMetrics,
   SharedSlab,
+  type StripeRange,
   stripeCount,
 } from '../../../storage/blob/index.ts';
 import {
@@ -68,6 +72,7 @@ export class LocalFragments implements FragmentNode {
   readonly #readEnds = new Waiters();
   #opening: Promise<DeviceSet> | null = null;
   #opened: DeviceSet | null = null;
+  #reader: BlobReader | null = null;
   #isClosed = false;
   #isAdmitted = false;
   /** The highest ballot of each shard under which fragments were repaired. */
@@ -183,6 +188,37 @@ export class LocalFragments implements FragmentNode {
     return copy;
   }
 
+  /** Whether this node's fragments suffice for the ranges. */
+  has({ blob, data, parity }: Manifest, ranges: readonly StripeRange[]): boolean {
+    const numbers = Array.from({ length: data + parity }, (_, number) => number);
+    const isHere = ({ stripe }: StripeRange) =>
+      numbers.filter((number) => this.#opened?.locate(blob, stripe, number)).length >= data;
+    return this.#opened !== null && !this.#isClosed && ranges.every(isHere);
+  }
+
+  /** See BlobReader.read. Call it only for ranges that this node `has`. */
+  readRanges(manifest: Manifest, ranges: readonly StripeRange[]): Promise<Buffer> {
+    const { backend, identity } = this.#deps;
+    const devices = must(this.#opened, 'the node has fragments');
+    this.recent.touch(manifest.blob);
+    this.#reader ??= readerOf(backend, {
+      devices,
+      clusterId: identity.clusterId,
+      reads: backend.fragmentReads(identity.clusterId),
+      damaged: (name) => {
+        for (const { digest, bytes } of devices.places(name)) {
+          this.isSound({ ...name, digest }, bytes).catch(harmless('the scrub finds it'));
+        }
+      },
+    });
+    return this.#lane.time(this.#reader.read(manifest, ranges));
+  }
+
+  get #lane() {
+    const { backend, directory } = this.#deps;
+    return backend.disk.lane('reads of large values', `${directory}/device-0/${volumesFolder}`);
+  }
+
   /** Reads and verifies a fragment, and deletes it when it is damaged. */
   async isSound(expected: ExpectedFragment, bytes: number, report?: ReportWork): Promise<boolean> {
     const isSound = await this.read(expected, bytes, () => undefined, report);
@@ -198,17 +234,13 @@ export class LocalFragments implements FragmentNode {
     report?: ReportWork,
   ): Promise<boolean> {
     if (bytes > limits.fragmentsArrivingBytes) return false;
-    const { blobCompute, disk } = this.#deps.backend;
+    const { blobCompute } = this.#deps.backend;
     while (this.#reads >= blobCompute.threads) await this.#readEnds.wait();
     this.#reads++;
     try {
       return await this.#slab.withSlot(bytes, async (offset) => {
         const read = this.#readInto(expected, offset, bytes, report);
-        const lane = disk.lane(
-          'reads of large values',
-          `${this.#deps.directory}/device-0/${volumesFolder}`,
-        );
-        if (!(await lane.time(read, report !== undefined))) return false;
+        if (!(await this.#lane.time(read, report !== undefined))) return false;
         use(this.#slab.bytes.subarray(offset, offset + bytes));
         return true;
       });
@@ -335,6 +367,7 @@ export class LocalFragments implements FragmentNode {
   async close(): Promise<void> {
     this.#isClosed = true;
     const devices = await this.#opening?.catch(harmless('the opener got the error'));
+    await this.#reader?.close();
     await devices?.close();
     this.#slab.close();
   }
@@ -432,6 +465,14 @@ export class LocalFragments implements FragmentNode {
       await devices.remakeDevice(number).catch(harmless('`findings` reports the device'));
     }
   }
+}
+
+export function readerOf(
+  backend: Backend,
+  own: Pick<ReaderDeps, 'devices' | 'clusterId' | 'reads' | 'damaged'>,
+): BlobReader {
+  const kernels = { kernel: backend.kernel.kernel, coding: backend.coding().kernel };
+  return new BlobReader({ ...backend, ...kernels, compute: backend.blobCompute, ...own });
 }
 
 function notSound({ blob, stripe, number }: FragmentName, why: string): ThemisError {

@@ -6,7 +6,7 @@
  * A commit over several shards names a value in the record of its part before a key does. So the
  * records count like the catalog: the newest ones, and those from which a cut shows writes.
  */
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import {
   type BlobDraft,
@@ -162,9 +162,8 @@ export class ShardValues implements StoreBlobs {
         'read the value by get or getStream.';
       throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
     }
-    const read = () => Array.fromAsync(this.readStream(reference, {}));
-    const chunks = await this.#deps.values.wholeReads.take(length, read);
-    return chunks.length === 1 ? must(chunks[0], 'there is one') : Buffer.concat(chunks);
+    const { values } = this.#deps;
+    return values.wholeReads.take(length, () => values.readWhole(reference.manifest));
   }
 
   readSync({ manifest }: BlobReference): Buffer {

@@ -2,7 +2,7 @@
  * Writes and reads large values for a router. Their bytes go to a node, which distributes the
  * fragments; only the manifest is written to the shard.
  */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { freeBytes, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import type { BlobDraft, ByteRange, UploadDeps } from '../../../storage/blob/index.ts';
 import { namingWrittenKey } from '../../../storage/blob/index.ts';
@@ -44,7 +44,9 @@ export class RoutedValues implements BlobSink {
     const leader = this.#leaderOf(key);
     const own = isStable ? value : Uint8Array.from(value);
     const staged = leader.callToEnd((service) => this.#stage(service, key, [own]));
-    return orInline(staged, () => (own.length <= limits.valueBytesMax ? own : null));
+    const written = await orInline(staged, () => (own.length <= limits.valueBytesMax ? own : null));
+    if (!isStable && !('inline' in written)) freeBytes(own);
+    return written;
   }
 
   async openWriteStream(key: Uint8Array): Promise<ValueStream> {

@@ -115,10 +115,10 @@ export class SentChunks implements AsyncIterable<Uint8Array> {
     return this.#end === 'cut';
   }
 
-  /** Copies the bytes. Resolves when the reader has taken the chunks before them. */
+  /** Copies the bytes. The source may run ahead, so that a reader that waits gets long chunks. */
   async add(bytes: Uint8Array): Promise<void> {
     if (this.#end === 'aborted') return;
-    const before = this.bytes;
+    const before = this.bytes - limits.streamChunkBytesMax;
     await this.held.append(bytes);
     this.#changes.wake();
     while (this.#taken < before && this.#end === 'open') await this.#changes.wait();

@@ -75,11 +75,10 @@ test('a range is read from the stripes that hold it', async () => {
   const read = new Set<number>();
   for (const node of store.cluster.nodes) {
     const { fragments } = must(node, 'it runs').largeValues;
-    fragments.isSound = async () => true; // Nodes verify their own meanwhile.
-    const own = fragments.read.bind(fragments);
-    fragments.read = (expected, ...rest) => {
-      read.add(expected.stripe);
-      return own(expected, ...rest);
+    const own = fragments.readRanges.bind(fragments);
+    fragments.readRanges = (manifest, ranges) => {
+      for (const { stripe } of ranges) read.add(stripe);
+      return own(manifest, ranges);
     };
   }
   const client = await connect();

@@ -85,6 +85,23 @@ test('a damaged fragment is found and made anew', async () => {
   await store.close();
 });
 
+test('a read passes the damaged copy of its own node, and deletes it', async () => {
+  const disk = newDisk();
+  const store = await openOnDisk(disk, clusterOptions());
+  await store.put(key, value);
+  const leader = must(store.cluster.leaderOf(1), 'it leads').driver.self.node;
+  const own = must(fragmentsOf(store)[leader - 1], 'it runs');
+  const path = must(own.opened?.devices[0]?.path, 'it has a device');
+  const volumes = disk.fileSystem.paths().filter((one) => one.endsWith('.volume'));
+  const volume = volumes.find((one) => one.startsWith(path));
+  disk.fileSystem.flipBit(must(volume, 'it has fragments'), 64 * KiB, 4);
+  const { losses } = own;
+  assert.ok(value.equals(must(await store.get(key), 'it is read around')));
+  await pass(10);
+  assert.is(own.losses, losses + 1);
+  await store.close();
+});
+
 test('a scrub that is asked for counts sound and damaged fragments', async () => {
   const disk = newDisk();
   const store = await openOnDisk(disk, clusterOptions());
