@@ -7,7 +7,7 @@
  * of closed: it has ended for all other calls, and closes with its last pin.
  */
 
-import { assert, ThemisError } from '../../runtime/base/index.ts';
+import { assert, isBytes, ThemisError } from '../../runtime/base/index.ts';
 import type { BodyReader, BodyWriter } from '../../runtime/codec/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import {
@@ -150,8 +150,8 @@ export class Caller {
     const usesPin = typeof method.usesPin === 'boolean' ? method.usesPin : method.usesPin(asked);
     const isAdmitted = makesRoom || (usesPin && this.#isRetired);
     const body = isAdmitted ? this.#begin(number, usesPin) : this.begin(number);
-    const last = method.isBulk ? (asked.at(-1) as unknown as Uint8Array) : undefined;
-    const tail = last !== undefined && isLong(last) ? last : undefined;
+    const last: unknown = method.isBulk ? asked.at(-1) : undefined;
+    const tail = isBytes(last) && isLong(last) ? last : undefined;
     const count = tail === undefined ? takes.length : takes.length - 1;
     for (let at = 0; at < count; at++) takes[at]?.write(body, asked[at] as never);
     const decode = (answer: BodyReader | null) => gives.decode(answer, asked);
