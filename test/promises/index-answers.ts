@@ -184,6 +184,7 @@ export const indexAnswers: Topic = {
     const releases: [string, Record<string, Formula>][] = [
       ['login', { folded, login: (user) => String(user['folded']).toLowerCase() }],
       ['folded', { folded: ({ mail }) => String(mail).toLowerCase(), login }],
+      ['login', { folded, login: ({ mail } = {}) => String(mail).toLowerCase() }],
     ];
     for (const [field, computed] of releases) {
       for (const dryRun of [true, false]) {
@@ -217,6 +218,15 @@ export const indexAnswers: Topic = {
       await next();
     }
     assert.is(calls, 1);
+  },
+
+  'a dry run finds a changed formula with the same source': async ({ db, prefix }) => {
+    const scaled = (rate: number): Record<string, Formula> => ({
+      login: ({ id }) => rate * Number(id),
+    });
+    await (await openUsers(db, prefix, scaled(2))).put({ id: 1 });
+    await openUsers(db, prefix, scaled(2), { dryRun: true });
+    await refused(misfit, openUsers(db, prefix, scaled(3), { dryRun: true }));
   },
 
   'a formula of 0.6.0 that gives other values fails only a dry run': async ({ db, prefix }) => {

@@ -1,14 +1,14 @@
 /**
  * Finds a computed field whose function has changed without a migration, so that an index has
  * entries of two formulas. The definition has a hash of each function's source. A bundler changes
- * the source, too, so another hash only leads to a comparison with the stored values.
+ * the source, too, so another hash only leads to a comparison with the stored values. A dry run
+ * compares in any case, because no hash shows what a function calls or has captured.
  */
 
 import type { SignalOptions } from '../../api/level/index.ts';
 import { keepAlivePause, keepProcessAlive, nodeTimers } from '../../runtime/io/index.ts';
 import { isSameData } from '../common/index.ts';
 import { type ByteDatabase, type StoredDefinition, shapeIn, sortedFields } from './definition.ts';
-import { ownField } from './field-paths.ts';
 import {
   type CollectionLayout,
   type Fields,
@@ -22,21 +22,19 @@ import { storedRecords } from './stored-records.ts';
 const clockPauseMs = 3;
 const randomTrials = 16;
 
-/** The fields with another hash, up to the last that an index has: it may read the earlier ones. */
-export function changedFormulas(
+/** The stored computed fields up to the last that an index has: it may read the earlier ones. */
+export function indexedFormulas(
   { shape }: CollectionLayout,
   found: StoredDefinition,
   planned: Pick<StoredDefinition, 'key' | 'indexes'>,
 ): string[] {
-  const { revision, computed, formulas = {} } = shapeIn(found);
+  const { revision, computed } = shapeIn(found);
   if (revision !== shape.revision) return [];
   const sorted = sortedFields(planned);
   const last = shape.computed.findLastIndex((field) =>
     sorted.some((one) => `${one}.`.startsWith(`${field}.`)),
   );
-  return shape.computed
-    .slice(0, last + 1)
-    .filter((one) => computed.includes(one) && ownField(formulas, one) !== shape.formulas[one]);
+  return shape.computed.slice(0, last + 1).filter((one) => computed.includes(one));
 }
 
 /** Rejects with THEMIS_RECORD_INVALID at the first record that would get another value. */

@@ -24,6 +24,8 @@ export interface Revisions {
 const revisionMax = 0xffff;
 /** A function that is random passes for a reader of a field in fewer than half of the trials. */
 const readTrials = 16;
+/** `length` alone would also miss a parameter with a default. */
+const noParameters = /^[^(]*\(\s*\)/;
 const readsClock = /\bDate\.now\b|\bnew Date\b(?!\([^)])|\bTemporal\.Now\b/;
 
 export class RecordShape implements Revisions {
@@ -54,7 +56,9 @@ export class RecordShape implements Revisions {
   /** Whether the function takes no record, or names the clock. */
   seemsImpure(field: string): boolean {
     const compute = this.#formulaOf(field);
-    return compute.length === 0 || readsClock.test(`${compute}`);
+    return (
+      (compute.length === 0 && noParameters.test(`${compute}`)) || readsClock.test(`${compute}`)
+    );
   }
 
   /**

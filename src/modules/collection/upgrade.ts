@@ -31,7 +31,8 @@ import {
   shapeIn,
 } from './definition.ts';
 import { dropIndex, finishDrop } from './drops.ts';
-import { changedFormulas, checkFormulas } from './formulas.ts';
+import { ownField } from './field-paths.ts';
+import { checkFormulas, indexedFormulas } from './formulas.ts';
 import { asBuffers, type CollectionLayout, revisionOfRecord, storedNameOf } from './layout.ts';
 import { isRecordFault, outcomeSlices, type RecordOutcome } from './migrations.ts';
 import {
@@ -81,8 +82,8 @@ export class CollectionUpgrade {
     const plan = planUpgrade(this.#layout, found, this.#options);
     if (dropId !== undefined) return;
     await rehearse(this.#db, this.#layout, plan, { ...this.#options, ofCurrent: 'schema' });
-    const changed = found ? changedFormulas(this.#layout, found, plan.definition) : [];
-    await checkFormulas(this.#db, this.#layout, changed, this.#options);
+    const indexed = found ? indexedFormulas(this.#layout, found, plan.definition) : [];
+    await checkFormulas(this.#db, this.#layout, indexed, this.#options);
   }
 
   /** Resolves when the named indexes are ready. Writes nothing if the store is up to date. */
@@ -147,13 +148,15 @@ export class CollectionUpgrade {
   /** Stores the hashes of changed formulas that give the stored values. */
   async #checkFormulas(found: StoredDefinition, plan: UpgradePlan): Promise<void> {
     const layout = this.#layout;
-    const changed = changedFormulas(layout, found, plan.definition);
+    const known = shapeIn(found).formulas ?? {};
+    const changed = indexedFormulas(layout, found, plan.definition).filter(
+      (one) => ownField(known, one) !== layout.shape.formulas[one],
+    );
     if (changed.length === 0) return;
     try {
       await checkFormulas(this.#db, layout, changed, this.#options);
     } catch (error) {
       // Without a hash the function may be unchanged, and the collection must go on opening.
-      const known = shapeIn(found).formulas ?? {};
       if (!isRecordFault(error) || error.hints.fields?.some((one) => one in known)) throw error;
       return warnOnce(error.code, error.message);
     }
