@@ -49,6 +49,12 @@ test('the row labels of pandas and R are the field index', async () => {
   }
 });
 
+test('row numbers that were added to an export are left out', async () => {
+  const { records, err } = await imported(",id,v,$expiresMs\n0,1,'NA,\n");
+  assert.equal(records, [{ id: 1, v: 'NA' }]);
+  assert.match(err, 'first column were left out');
+});
+
 test('no flag stores a number that a spreadsheet has shortened', async () => {
   const shortened = /line 2: .*spreadsheet shortens/;
   for (const type of ['number', 'bigint', 'json', 'jsonb', 'string']) {

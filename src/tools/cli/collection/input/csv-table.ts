@@ -51,6 +51,7 @@ const escapes: Readonly<Record<string, string>> = {
   v: '\v',
   Z: '\x1a',
 };
+const rowNumbersLeftOut = 'the numbers in the first column were left out; name it to keep them';
 const mergedRows = 'a cell spans lines that look like rows';
 
 export class CsvTable {
@@ -161,7 +162,7 @@ export class CsvTable {
       const isEmpty = (value ?? '').trim() === '';
       // pandas and R number the rows in a first column without a name.
       const isRowNumber = name === '' && at === 0 && /^\d+$/.test(value ?? '');
-      if (isRowNumber) doubt('the numbers in the first column were left out; name it to keep them');
+      if (isRowNumber) doubt(rowNumbersLeftOut);
       else if (name === '' && !isEmpty)
         throw usageError(`column ${at + 1} has a value; give it a name in the header`);
       if (isEmpty && this.#reading.key.includes(name)) throw usageError(`the key ${name} is empty`);
@@ -176,9 +177,13 @@ export class CsvTable {
   #exported(cells: readonly string[]): CsvRecord {
     const { types, doubt } = this.#reading;
     const { columns, dialect } = this.header;
-    const fields = columns.flatMap((name, at) =>
-      cells[at] ? [[name, this.#exportedValue(name, cells[at])] as const] : [],
-    );
+    // An export marks even the empty name, so pandas or R has added this column.
+    const hasRowNumber = this.#headerRow.cells[0] === '' && /^\d+$/.test(cells[0] ?? '');
+    if (hasRowNumber) doubt(rowNumbersLeftOut);
+    const fields = columns.flatMap((name, at) => {
+      if (!cells[at] || (at === 0 && hasRowNumber)) return [];
+      return [[name, this.#exportedValue(name, cells[at])] as const];
+    });
     const expiry = cells.at(-1);
     return {
       record: types.applyTo(Object.fromEntries(fields), { dialect, doubt }),

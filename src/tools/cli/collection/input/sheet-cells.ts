@@ -21,7 +21,9 @@ const monthAndNumber = /^(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\p{L
 const wordAndNumbers = /^\p{L}+\.?[ /-]\d[\d ,./:-]*$/u;
 const foreignBoolean =
   /^(?:wahr|falsch|vrai|faux|verdade(?:ro|iro)|vero|falso|waar|onwaar|prawda|fałsz|истина|ложь)\s*$/iu;
-const convertedWords = [jsonWord, foreignBoolean, monthAndNumber, wordAndNumbers];
+/** pandas and R read these as missing values. */
+const missingWord = /^(?:NA|N\/A|n\/a|None|NaN|nan)$/;
+const convertedWords = [jsonWord, foreignBoolean, missingWord, monthAndNumber, wordAndNumbers];
 /** A spreadsheet that expects another delimiter ignores the quotes, and begins a cell here. */
 const innerFormula = /([;\t\r\n])(?=[ '"]*[=+@-])/g;
 const guardedFormula = /([;\t\r\n])'(?=[ '"]*[=+@-])/g;
