@@ -124,6 +124,7 @@ export const valueTypes: Topic = {
       if (value instanceof Error || value instanceof URLSearchParams) continue;
       assert.match((await errorOf(db.put(b, wrong(value)))).message, advice, inspect(value));
     }
+    await refused(invalid, db.put(b, { toJSON: () => ({ items: new Set([1]) }) }, asJson));
     assert.is(await db.get(b), undefined);
   },
 
@@ -198,6 +199,26 @@ export const valueTypes: Topic = {
       const { format } = JSON.parse(String(await db.get(`!$!${prefix}-${type}`)));
       assert.is(format, type === 'date' ? 2 : 4);
     }
+  },
+
+  'equal durations are one key, and a spelled one is no bound': async ({ db, prefix }) => {
+    const hours = ['PT1H', 'PT60M', 'PT3600S'].map((text) => Duration.from(text));
+    const things = await db.collection(prefix, { key: ['id'], indexes: { byV: ['v'] } });
+    await things.putMany(hours.map((v, id) => ({ id, v })));
+    const index = things.by('byV');
+    for (const hour of hours) {
+      const at = [hour] as const;
+      const ranges = [{ lte: at }, { gte: at }, { lt: at }, { gt: at }];
+      assert.equal(await Promise.all(ranges.map((range) => index.count(range))), [3, 3, 0, 0]);
+    }
+    assert.is(String((await things.get([1]))?.['v']), 'PT60M');
+    const level = db.sublevel<KeyPart[], string>(prefix, { keyEncoding: 'tuple' });
+    await level.put(['stored', Duration.from('PT15M')], '');
+    await level.put(['spelled', 'PT15M'], '');
+    await refused(invalid, level.clear({ prefix: ['stored'], gt: ['stored', 'PT2H'] }));
+    const late = ['spelled', Duration.from('PT2H')];
+    await refused(invalid, level.clear({ prefix: ['spelled'], lt: late }));
+    assert.is(await level.count(), 2);
   },
 
   'an update notices a schema that moves a time': async ({ db, prefix }) => {

@@ -25,6 +25,7 @@ const spellings = [
   /^(?:-?\d+(?:\.\d+)?|true|false|)$/,
   /^\d{4}-\d\d(?:$|-\d\d\b|-\d\dT)/,
   /^\d\d?[./]\d\d?[./]\d{4}\b/,
+  /^-?PT?\d[\d.YMWDTHS]*[YMWDHS]$/,
   /^(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun),? \w+ \w+ \d{4}\b/,
 ];
 const spelledScalar = new RegExp(spellings.map(({ source }) => source).join('|'));
@@ -84,6 +85,7 @@ const scalarSpans: Partial<Record<PartType, readonly [low: unknown, high: unknow
   string: ['-', ':'],
   number: [-Number.MAX_VALUE, Number.POSITIVE_INFINITY],
 };
+const spelledDurations = ['P0', 'PT:'] as const;
 
 /** For each other type, the first stored tuple that has a rival of `part` after `head`. */
 async function rivalsOf(
@@ -96,7 +98,8 @@ async function rivalsOf(
   const keyWith = (next: unknown) => encodeTuple([...head, next], prefix, nulls);
   const others = keyPartTypes.filter((type) => type !== 'bytes' && type !== partType(part));
   const reads = others.map((type) => {
-    const span = scalarSpans[type];
+    const isSpelled = type === 'string' && partType(part) === 'duration';
+    const span = isSpelled ? spelledDurations : scalarSpans[type];
     return span === undefined
       ? firstTuple(stored, ...tuplesWithNext(head, type, prefix, nulls))
       : firstTuple(stored, keyWith(span[0]), keyWith(span[1]));

@@ -6,7 +6,7 @@
  *   40  Date                 its milliseconds, as a double
  *   41  Temporal.Instant     an integer: its nanoseconds
  *   42  Temporal.PlainDate   an integer: 10,000 * year + 100 * month + day in ISO 8601; its string
- *   43  Temporal.Duration    an integer: its length in nanoseconds; its string
+ *   43  Temporal.Duration    an integer: its length in nanoseconds; its balanced string
  */
 import { types } from 'node:util';
 import {
@@ -162,11 +162,17 @@ function writeElement(at: number, element: unknown, nulls: NullOrder | undefined
 
 function writeTemporal(at: number, type: KeyPartType, value: unknown): number {
   if (type === 'instant') return writeInteger(at, (value as Temporal.Instant).epochNanoseconds);
-  const order =
-    type === 'duration'
-      ? durationNs(value as Temporal.Duration)
-      : dayOrder(value as Temporal.PlainDate);
-  return writeString(writeInteger(at, order), String(value));
+  if (type === 'plainDate')
+    return writeString(writeInteger(at, dayOrder(value as Temporal.PlainDate)), String(value));
+  const duration = value as Temporal.Duration;
+  return writeString(writeInteger(at, durationNs(duration)), String(inLargestUnits(duration)));
+}
+
+/** Makes PT60M the same key as PT1H. Days and longer units depend on a calendar, so they stay. */
+function inLargestUnits(duration: Temporal.Duration): Temporal.Duration {
+  const { years, months, weeks, days } = duration;
+  const time = duration.with({ years: 0, months: 0, weeks: 0, days: 0 });
+  return time.round({ largestUnit: 'hours' }).with({ years, months, weeks, days });
 }
 
 function dayOrder(date: Temporal.PlainDate): bigint {

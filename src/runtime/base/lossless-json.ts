@@ -35,7 +35,7 @@ function lostIn(data: unknown): object | number | null {
   if (typeof data === 'number') return Number.isFinite(data) ? null : data;
   if (typeof data !== 'object' || data === null) return null;
   if (isLost(data)) return data;
-  if (hasToJson(data)) return null;
+  if (hasToJson(data)) return lostByToJson(data);
   for (const member of Array.isArray(data) ? data : Object.values(data)) {
     const lost = typeof member === 'string' ? null : lostIn(member);
     if (lost !== null) return lost;
@@ -43,7 +43,14 @@ function lostIn(data: unknown): object | number | null {
   return null;
 }
 
-function hasToJson(data: object): boolean {
+/** Dates and Buffers are common, and lose nothing. JSON asks the result for no further `toJSON`. */
+function lostByToJson(data: { toJSON(key: string): unknown }): object | number | null {
+  if (types.isDate(data) || ArrayBuffer.isView(data)) return null;
+  const content = data.toJSON('');
+  return content instanceof Object && hasToJson(content) ? null : lostIn(content);
+}
+
+function hasToJson(data: object): data is { toJSON(key: string): unknown } {
   return typeof (data as { toJSON?: unknown }).toJSON === 'function';
 }
 
