@@ -47,7 +47,7 @@ const troubles = {
 } as const;
 
 function run(folder: string, options: object, body: string): void {
-  const home = body.includes('renameSync(home') ? installed() : root;
+  const home = body.includes("-away'") ? installed() : root;
   const program = `import assert from 'node:assert';
     import fs from 'node:fs';
     import threads from 'node:worker_threads';
@@ -65,6 +65,20 @@ function run(folder: string, options: object, body: string): void {
   const words = ['--input-type=module', '-e', program, home, folder];
   execFileSync(process.execPath, words, { timeout: 120_000 });
 }
+
+testUnix('a thread that has missed the addon takes it once it is back', async () => {
+  const body = `const db = await open(folder);
+    const addons = fs.globSync(home + '/{build,prebuilds}/**/*.node');
+    for (const file of addons) fs.renameSync(file, file + '-away');
+    const early = await db.put('early', large).then(() => 'stored', ({ code }) => code);
+    for (const file of addons) fs.renameSync(file + '-away', file);
+    assert.match(early, /^stored|_KERNEL_UNAVAILABLE/);
+    await db.put('late', large);
+    assert.equal(await db.get('late'), large);
+    assert.equal((await db.health()).verdict, 'healthy');
+    await db.close()`;
+  run(await closedStore({}, 'value'), {}, body);
+});
 
 async function closedStore(options: object, value: string): Promise<string> {
   const folder = join(temporaryFolder(), 'store');

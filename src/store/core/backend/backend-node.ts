@@ -328,7 +328,8 @@ function blobDepsOf(
   deviceThreads: DeviceThreads,
   files: Parameters<typeof withLightOpen>[1],
 ): Pick<Backend, 'coding' | 'fragmentReads' | 'deviceThreads' | 'volumeBytes' | 'blobCompute'> {
-  const names = { kernel, coder };
+  // A thread that starts while the addon's file is away must fail its task, not choose another.
+  const names = { kernel: loadKernel({ force: kernel }).kernel.name, coder };
   let loaded: LoadedCodingKernel | null = null;
   const coding = (): LoadedCodingKernel => {
     loaded ??= loadCodingKernel({ force: coder });
@@ -336,8 +337,7 @@ function blobDepsOf(
   };
   return {
     coding,
-    fragmentReads: (clusterId) =>
-      loadFragmentReads(loadKernel({ force: kernel }).kernel.name, coding().kernel.name, clusterId),
+    fragmentReads: (clusterId) => loadFragmentReads(names.kernel, coding().kernel.name, clusterId),
     deviceThreads,
     volumeBytes: limits.volumeBytes,
     blobCompute: {
