@@ -286,7 +286,8 @@ async function refuseOtherLineage(
     const writer = { folder: found.source, lineage: earlier };
     const why = await whyOriginalKeeps(ports, writer, { folder: source, lineage });
     if (why === null) return;
-    const ifHeir = 'If this store has replaced it, stop it, and remove or rename its folder';
+    const ifHeir =
+      'If this store has replaced it, stop it, and delete it or move it to another parent';
     throw invalid(folder, `holds the backup of ${found.source}, and ${why}. ${ifHeir}`);
   }
   if (relation === 'unrelated') {

@@ -1,9 +1,9 @@
 /**
  * A backup is in the past of its writer, and also of every copy of that store and every store that
  * was restored from it. Only the folder of the writer shows which of them is the real store.
+ * A rename within its parent changes nothing.
  *
  *   that folder                                        another store with the backup in its past
- *   was renamed beside itself, and is open             is refused
  *   has no such store, or one too damaged to open      replaces the backup, as after a loss
  *   is open, or has writes that the other lacks        is refused
  *   is closed, and the other is of another form        replaces it, as after a conversion
@@ -15,14 +15,7 @@ import { codeOf, messageOf } from '../../runtime/base/index.ts';
 import { validateOptions } from '../../runtime/config/index.ts';
 import { type FileSystem, isSameFolder, unlessRefused } from '../../runtime/io/index.ts';
 import { loadKernel } from '../../runtime/kernel/index.ts';
-import {
-  acquireReadLock,
-  areCopies,
-  identityIn,
-  inspectFolder,
-  lockFileIn,
-  nodeFoldersIn,
-} from '../core/index.ts';
+import { areCopies, identityIn, inspectFolder, lockFileIn, nodeFoldersIn } from '../core/index.ts';
 import type { BackupPorts } from './copy.ts';
 import { type Lineage, relationOf } from './lineage.ts';
 import { sourceOfStore } from './restore-source.ts';
@@ -50,51 +43,46 @@ export async function whyOriginalKeeps(
   writer: StoreInFolder,
   heir: StoreInFolder,
 ): Promise<string | null> {
-  const { folder } = writer;
-  if (areCopies(fileSystem, heir.folder, folder)) return `${heir.folder} is a copy of that store`;
-  if (isSameFolder(fileSystem, heir.folder, folder)) return null;
+  if (areCopies(fileSystem, heir.folder, writer.folder))
+    return `${heir.folder} is a copy of that store`;
+  if (isSameFolder(fileSystem, heir.folder, writer.folder)) return null;
   // The id comes first, so that no unrelated store is locked.
-  const id = writer.lineage.stores[0]?.id ?? '';
-  if (!storeIdsIn(fileSystem, folder).includes(id)) {
-    // A store with the same id may be the renamed writer itself.
-    const running =
-      heir.lineage.stores[0]?.id === id ? null : await runningBeside(fileSystem, folder, id);
-    return running && `that store is still running, in ${running}`;
-  }
+  const folder = presentFolder(fileSystem, writer, heir);
+  if (folder === undefined) return null;
+  const store = folder === writer.folder ? 'that store' : `that store, now in ${folder},`;
   try {
     const closed = validateOptions(folder, { createIfMissing: false, readOnly: true });
-    const store = await openStore(closed);
-    const present = await sourceOfStore(store, folder)
+    const opened = await openStore(closed);
+    const present = await sourceOfStore(opened, folder)
       .lineage()
-      .finally(() => store.close());
+      .finally(() => opened.close());
     if (relationOf(present, heir.lineage) !== 'past') {
-      return `that store has writes that ${heir.folder} lacks`;
+      return `${store} has writes that ${heir.folder} lacks`;
     }
-    const [form, formOfHeir] = [writer, heir].map(
-      (one) => inspectFolder(fileSystem, one.folder).kind,
+    const [form, formOfHeir] = [folder, heir.folder].map(
+      (one) => inspectFolder(fileSystem, one).kind,
     );
-    return form === formOfHeir ? `${heir.folder} was restored from that store` : null;
+    return form === formOfHeir ? `${heir.folder} was restored from the store in ${folder}` : null;
   } catch (error) {
     if (damageCodes.has(codeOf(error))) return null;
-    if (codeOf(error) === 'LEVEL_LOCKED') return 'that store is still running';
-    return `that store may still be in use (${messageOf(error)})`;
+    if (codeOf(error) === 'LEVEL_LOCKED') return `${store} is still running`;
+    return `${store} may still be in use (${messageOf(error)})`;
   }
 }
 
-/** A folder beside `former` in which the store with this id is open for writing; or null. */
-async function runningBeside(fileSystem: FileSystem, former: string, id: string) {
-  const parent = dirname(former);
+/** The folder of the writer, or one beside it to which the writer was renamed. */
+function presentFolder(fileSystem: FileSystem, writer: StoreInFolder, heir: StoreInFolder) {
+  const id = writer.lineage.stores[0]?.id ?? '';
+  if (storeIdsIn(fileSystem, writer.folder).includes(id)) return writer.folder;
+  // A store with the same id may be the renamed writer itself.
+  if (heir.lineage.stores[0]?.id === id) return undefined;
+  const parent = dirname(writer.folder);
   const names = unlessRefused(() => fileSystem.list(parent)) ?? [];
-  for (const folder of names.slice(0, foldersBesideMax).map((name) => join(parent, name))) {
-    if (!unlessRefused(() => fileSystem.stat(lockFileIn(folder)))) continue;
-    try {
-      if (storeIdsIn(fileSystem, folder).includes(id)) await acquireReadLock(folder).release();
-    } catch (error) {
-      if (codeOf(error) === undefined) throw error;
-      if (codeOf(error) === 'LEVEL_LOCKED') return folder;
-    }
-  }
-  return null;
+  return names
+    .slice(0, foldersBesideMax)
+    .map((name) => join(parent, name))
+    .filter((folder) => unlessRefused(() => fileSystem.stat(lockFileIn(folder))))
+    .find((folder) => unlessRefused(() => storeIdsIn(fileSystem, folder))?.includes(id));
 }
 
 /** A store with replicas has its id in each node, of which some may be lost. */

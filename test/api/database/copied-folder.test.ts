@@ -245,9 +245,10 @@ test('a restored store owns its devices, and continues a backup unlike a new one
   await clear(copy);
   assert.not(await keepsValues(copy));
   assert.is(await backUp(copy).catch(codeOf), 'THEMIS_FOLDER_INVALID', 'beside the original');
-  fs.renameSync(data, `${root}/former`);
+  const former = `${fs.mkdtempSync(`${root}/away`)}/data`;
+  fs.renameSync(data, former);
   assert.is((await backUp(copy)).deleted, 1);
-  fs.renameSync(`${root}/former`, data);
+  fs.renameSync(former, data);
   assert.is(await backUp(`${root}/new`).catch(codeOf), 'THEMIS_FOLDER_INVALID');
   assert.is(await backUp(data).catch(codeOf), 'THEMIS_FOLDER_INVALID');
 });

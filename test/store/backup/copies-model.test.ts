@@ -119,7 +119,8 @@ class CopiesModel {
     const writer = this.#writer;
     if (!isInPast(writer, store)) return 'backup is ahead';
     const original = this.stores.find(({ folder, id }) => {
-      return folder === writer.folder && id === writer.id;
+      const isRenamed = store.id !== id && store.folder !== writer.folder;
+      return id === writer.id && (folder === writer.folder || isRenamed);
     });
     if (original === undefined || original === store) return 'replaced';
     if (original.id === store.id) return 'copy beside its original';
@@ -202,14 +203,15 @@ for (const [name, , options] of forms) {
     assert.match(await backUp('staging', 'backup'), /has writes that/);
     renameSync(at('db'), at('renamed'));
     const renamed = await open(at('renamed'), options);
-    assert.match(await backUp('staging', 'backup'), /is still running, in .*renamed/);
+    assert.match(await backUp('staging', 'backup'), /now in .*renamed, is still running/);
     await renamed.close();
+    assert.match(await backUp('staging', 'backup'), /now in .*renamed, has writes that/);
     renameSync(at('renamed'), at('db'));
 
     cpSync(at('backup'), at('of-converted'), { recursive: true });
     const [same, other] = 'replicas' in options ? [{ replicas: 3 }, {}] : [{}, { replicas: 3 }];
     await restore(at('db'), at('twin'), { store: same });
-    assert.match(await backUp('twin', 'backup'), /was restored from that store/);
+    assert.match(await backUp('twin', 'backup'), /was restored from the store in/);
     await restore(at('db'), at('converted'), { store: other });
     assert.equal(await backUp('converted', 'of-converted'), 'replaced');
 

@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import {
   cpSync,
   existsSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -246,9 +247,10 @@ test('a store replaces only the backups of its own past', async () => {
   for (const backup of [wednesday, shopBackup]) await assertRefused(child, backup);
   await child.put('post', randomBytes(8));
   await blog.close();
-  renameSync(blog.location, `${blog.location}-former`);
+  const away = `${mkdtempSync(`${blog.location}-away`)}/blog`;
+  renameSync(blog.location, away);
   await child.backup(monday);
-  const former = await opened(`${blog.location}-former`);
+  const former = await opened(away);
   for (const db of [shop, former]) await assertRefused(db, monday);
   await Promise.all([former.close(), child.close()]);
   const [grandchild, sibling] = [await restored(child.location), await restored(wednesday)];
