@@ -88,8 +88,9 @@ class Process {
         Reflect.set(level, method, (...given: unknown[]) => pause().then(() => real(...given)));
       }
       const putStream = level.putStream.bind(level);
+      // Within one handle a later write wins over a running stream, whatever its condition.
       level.putStream = (key, source, given) =>
-        putStream(key, thenPause(source as AsyncIterable<Uint8Array>), given);
+        pause().then(() => putStream(key, thenPause(source as AsyncIterable<Uint8Array>), given));
       return level;
     };
     return { sublevel } as AnyDatabase;
