@@ -373,6 +373,22 @@ test("another client's large value cannot be read, named, continued or deleted",
   assert.is((await admin.get('!blog!large', { valueEncoding: 'view' }))?.length, 100_000);
 });
 
+test('a commit names only a large value of its client, and only once', async () => {
+  const key = b('!shop!committed');
+  const shard = cluster.shardOf('!shop!committed');
+  const shop = await cluster.atLeader('shop', shard);
+  const commit = (value: Uint8Array) => {
+    const operations = [{ type: 'blob', key, value }] as never;
+    const parts = [{ shard, reads: { tracked: null }, operations, ticket: null }];
+    const name = `${ownerOf('shop')}staged`;
+    return outcomeOf(shop.call(methods.commit, { name, protocol: 'two-phase', parts }));
+  };
+  const foreign = await stage(await cluster.atLeader('blog', shard), randomBytes(100_000));
+  assert.is(await commit(foreign), denied);
+  const own = await stage(shop, randomBytes(100_000));
+  assert.equal([await commit(own), await commit(own)], ['served', denied]);
+});
+
 test('a large value is named by one write only', async () => {
   const key = '!shop!{once}';
   const others = Array.from({ length: 32 }, (_, at) => `!shop!once-${at}`);

@@ -265,9 +265,33 @@ export class ConfinedCalls {
     if (!listed.some((one) => groupOf(one) === groupOf(shard))) throw notLeader(null);
   }
 
-  #checkCommit(row: Pick<NamedMethod, 'takes' | 'right'>, commit: TransactionCommit): void {
-    this.#checkArgument(row, 0, commit);
+  /** The commit of a conditional stream names one staged value, which is taken as by a write. */
+  #commit<T>(
+    row: Pick<NamedMethod, 'takes' | 'right'>,
+    commit: TransactionCommit,
+    send: () => Promise<T>,
+  ): Promise<T> {
+    const [part, other] = commit.parts;
+    const first = part?.operations[0];
+    const isStaged = part && !other && part.operations.length === 1 && first?.type === 'blob';
+    const parts = isStaged ? [{ ...part, operations: [{ ...first, type: 'put' }] }] : commit.parts;
+    this.#checkArgument(row, 0, { ...commit, parts });
     for (const { shard } of commit.parts) this.#requireListed(shard);
+    return isStaged ? this.#commitStaged(first.value, send) : send();
+  }
+
+  async #commitStaged<T>(manifest: Uint8Array, send: () => Promise<T>): Promise<T> {
+    const { namings } = this.#owners;
+    const isOwn = await this.#owners.verify(this.#valueClaim(manifest));
+    if (!isOwn || !(await namings.take([manifest], null))) throw this.#namedTwice();
+    try {
+      const answer = await send();
+      await namings.failed([manifest], answer);
+      return answer;
+    } catch (error) {
+      await namings.failed([manifest], error);
+      throw error;
+    }
   }
 
   /** Only all leases may be listed: a scan of a part would show whether others' names are in it. */
@@ -390,18 +414,16 @@ export class ConfinedCalls {
           ? run(methods.leaveTurn, shard, ticket)
           : null;
       },
-      commit: (commit) => {
-        this.#checkCommit(methods.commit, commit);
-        return run(methods.commit, commit).then(failureOf);
-      },
-      commitUnderBallot: (commit) => {
-        this.#checkCommit(methods.commitUnderBallot, commit);
-        return run(methods.commitUnderBallot, commit).then(failureOf);
-      },
-      commitForVersion: (commit) => {
-        this.#checkCommit(methods.commitForVersion, commit);
-        return run(methods.commitForVersion, commit).then(failureOf);
-      },
+      commit: (commit) =>
+        this.#commit(methods.commit, commit, () => run(methods.commit, commit)).then(failureOf),
+      commitUnderBallot: (commit) =>
+        this.#commit(methods.commitUnderBallot, commit, () =>
+          run(methods.commitUnderBallot, commit),
+        ).then(failureOf),
+      commitForVersion: (commit) =>
+        this.#commit(methods.commitForVersion, commit, () =>
+          run(methods.commitForVersion, commit),
+        ).then(failureOf),
       commitOutcome: async (name) => {
         this.#checkArgument(methods.commitOutcome, 0, name);
         const outcome = await run(methods.commitOutcome, name);

@@ -59,12 +59,15 @@ export class ValueNamings {
     return this.#update([manifest], ({ attempts }) => (attempts === 0 ? unnamed : null));
   }
 
-  /** Counts an attempt of this write. False if a value is listed twice, or has another write. */
-  async take(manifests: readonly Uint8Array[], write: string): Promise<boolean> {
+  /**
+   * Counts an attempt of this write. False if a value is listed twice, or has another write. A
+   * commit gives null: it could be logged twice, so it is repeated only after a failure.
+   */
+  async take(manifests: readonly Uint8Array[], write: string | null): Promise<boolean> {
     if (new Set(manifests.map(blobOf)).size < manifests.length) return false;
     return this.#update(manifests, (known) => {
       const isFree = known.attempts === 0 || known.write === write;
-      return isFree ? { attempts: known.attempts + 1, write } : null;
+      return isFree ? { attempts: known.attempts + 1, write: write ?? 'commit' } : null;
     });
   }
 
