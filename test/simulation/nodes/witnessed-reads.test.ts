@@ -131,11 +131,14 @@ test('getMany over shards needs a round only for a key that was written or has e
   withShards(4, (cluster) => {
     const { db } = cluster;
     const read = (key: string) => db.getMany([key, ...overShards]).then(([value]) => value);
-    cluster.wait(Promise.all([db.put('quiet', '1'), db.put('brief', '1', { ttlMs: 1_000 })]));
-    chooseWitnesses(cluster, () => read('brief'));
-    cluster.pass(1_000);
+    cluster.wait(db.put('quiet', '1'));
+    chooseWitnesses(cluster, () => read('quiet'));
+    // The TTL is short, so that the last read precedes the deletion, which is a write.
+    cluster.wait(db.put('brief', '1', { ttlMs: 80 }));
+    cluster.wait(read('brief'));
     cluster.wait(db.put('written', '1'));
     isolateLeader(cluster);
+    cluster.pass(60);
     const calls = ['quiet', 'written', 'brief'].map(read);
     assert.deepEqual(
       calls.map((call) => endsSoon(cluster, call)),
