@@ -4,7 +4,9 @@ import { dataCommand } from '../common/define-command.ts';
 
 const list = dataCommand('file list', async () => (await import('./run.ts')).list, {
   summary: 'list the buckets of files, or the files of one',
-  about: 'Shows the files of themis-engine/files by name. It reads no content.',
+  about:
+    'Without a bucket, shows the buckets of themis-engine/files. With one, shows its files in the ' +
+    'order of their names, with their sizes. It reads no content.',
   arguments: [{ name: 'bucket', description: 'the name given to openFiles', isOptional: true }],
   flags: [
     { key: 'prefix', kind: 'text', placeholder: 'text', description: 'only names that begin so' },
