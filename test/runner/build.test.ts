@@ -27,7 +27,7 @@ test('only the steps with changed sources run, until they succeed', () => {
   write('protos/generate.mjs', 'console.log("protos")');
   write('scripts/compile-wat.mjs', 'console.log("wasm")');
   write('scripts/bundle.mjs', 'console.log("bundle")');
-  const failure = 'process.exitCode = Number(require("node:fs").existsSync("type-error"))';
+  const failure = 'process.exitCode = +(await import("node:fs")).existsSync("type-error")';
   write('scripts/declarations.mjs', `console.log("declarations"); ${failure}`);
   write('src/a.ts', '');
   assert.is(build(), 'addon protos wasm bundle declarations');
