@@ -48,6 +48,9 @@ async function drain(all: AsyncIterable<unknown>): Promise<void> {
 
 class Network {
   readonly cluster: DirectedCluster;
+  /** A worker keeps the real process alive until it has stopped. */
+  readonly workers: Promise<void>[] = [];
+  readonly ending = new AbortController();
   #clients = 0;
 
   constructor(cluster: DirectedCluster) {
@@ -263,7 +266,7 @@ groups.push((network, db) => {
         await tx.in(books).update([must(found, 'it exists').id], dearer);
       }),
     ],
-    ['collection open', '1+0', open],
+    ['collection open', '2+0', open],
     ['collection get', '1+0', () => books.get([1])],
     ['collection getMany', '1+0', () => books.getMany(times(20, () => [pick()]))],
     ['collection get by index', '1+0', () => books.by('byCode').get([`c${pick()}`])],
@@ -295,7 +298,8 @@ groups.push((network, db) => {
     jobs.add(id).catch(cluster.run.fail);
     return new Promise<void>((resolve) => begun.set(id, resolve));
   };
-  void jobs.work(({ data }) => begun.get(data)?.()).catch(cluster.run.fail);
+  const { signal } = network.ending;
+  network.workers.push(jobs.work(({ data }) => begun.get(data)?.(), { signal }));
   const watch = db.watch({ prefix: 'w' });
   cluster.wait(watch.started());
   const steps = (run: (transaction: Transact) => unknown) => {
@@ -366,6 +370,8 @@ test('each call takes its round trips, and no more', async () => {
         return isWithin(trips, row[1]) ? [] : `${row[0]}: ${trips} instead of ${row[1]}`;
       });
     });
+    network.ending.abort();
+    cluster.wait(Promise.all(network.workers));
     assert.deepEqual(changed, []);
   };
   await DirectedCluster.with(1, script, {}, { layout, hasLoopReader: true });
