@@ -44,10 +44,13 @@ function withNode(example: string): string {
     await node.stop();`;
 }
 
+/** Their examples in TypeScript are whole programs, too. */
+const typedPages = new Set(['README.md', 'docs/learn/FILES.md']);
+
 const examples = [...pages]
   .filter(([page]) => !isLesson(page))
   .flatMap(([page, text]) =>
-    blocksOf(text, 'js', 'mjs', 'cjs', 'javascript', page === 'README.md' ? 'ts' : 'js').map(
+    blocksOf(text, 'js', 'mjs', 'cjs', 'javascript', typedPages.has(page) ? 'ts' : 'js').map(
       (code, at) => ({ page, code, at }),
     ),
   );

@@ -59,7 +59,9 @@ test('the README and the examples in TypeScript compile as they stand there', ()
 
 test('the example service compiles', () => {
   const main = `import ${JSON.stringify(join(root, 'examples', 'shop', 'main.ts'))};`;
-  assert.is(compile({ 'shop.mts': main }, '--allowImportingTsExtensions', '--allowJs'), '');
+  // In this checkout, the types of Express find the newer range-parser that Themis bundles.
+  const flags = ['--allowImportingTsExtensions', '--allowJs', '--skipLibCheck'];
+  assert.is(compile({ 'shop.mts': main }, ...flags), '');
 });
 
 test('the examples in JavaScript fit the types, apart from values that may be missing', () => {
