@@ -116,7 +116,7 @@ test('a shard with the smallest log deletes long keys that have moved', async ()
   }
 });
 
-test('a clear during splits deletes all, or says that its outcome is unknown', async () => {
+test('a clear during splits deletes all or nothing, or says that its outcome is unknown', async () => {
   const world = new NodeWorld(3, 'virtual');
   try {
     await world.startAll([1, 2, 3]);
@@ -128,8 +128,9 @@ test('a clear during splits deletes all, or says that its outcome is unknown', a
       while (!isOver) {
         await client.write(keys.map((key) => ({ type: 'put', key, value: bytes('1') })));
         const code = await client.clear(range, limit).then(() => null, codeOf);
-        if (code !== null) assert.is(code, 'THEMIS_OUTCOME_UNKNOWN');
-        else assert.equal((await client.getMany(keys)).filter(Boolean), []);
+        if (code === 'THEMIS_OUTCOME_UNKNOWN') continue;
+        const left = (await client.getMany(keys)).filter(Boolean).length;
+        assert.equal([code, left], code === null ? [null, 0] : ['THEMIS_UNAVAILABLE', keys.length]);
       }
     });
     const splitting = async () => {
