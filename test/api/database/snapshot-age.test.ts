@@ -187,9 +187,12 @@ for (const [place, open] of Object.entries(places)) {
 for (const place of ['embedded', 'another process', 'shards in this process']) {
   test(`${place}: an iterator that a transaction left open is none behind its end`, async () => {
     const { db } = await must(places[place], 'a place')();
-    await db.put('a', '1');
+    // A range that fits its first page needs no open cursor.
+    await db.batch(
+      Array.from({ length: 500 }, (_, at) => ({ type: 'put', key: `${at}`, value: 'v' })),
+    );
     await db.transaction(async (tx) => {
-      assert.equal(await tx.iterator().next(), ['a', '1']);
+      assert.equal(await tx.iterator().next(), ['0', 'v']);
       assert.is((await db.info()).oldestSnapshot?.kind, 'transaction');
     });
     assert.is((await db.info()).oldestSnapshot, null);
