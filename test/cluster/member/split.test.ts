@@ -116,7 +116,7 @@ test('a shard with the smallest log deletes long keys that have moved', async ()
   }
 });
 
-test('a clear during splits deletes all or nothing, or says that its outcome is unknown', async () => {
+test('a clear during splits deletes all or nothing, or has an unknown outcome', async () => {
   const world = new NodeWorld(3, 'virtual');
   try {
     await world.startAll([1, 2, 3]);

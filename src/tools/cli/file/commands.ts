@@ -5,8 +5,8 @@ import { dataCommand } from '../common/define-command.ts';
 const list = dataCommand('file list', async () => (await import('./run.ts')).list, {
   summary: 'list the buckets of files, or the files of one',
   about:
-    'Without a bucket, shows the buckets of themis-engine/files. With one, shows its files in the ' +
-    'order of their names, with their sizes. It reads no content.',
+    'Without a bucket, shows the buckets of themis-engine/files. With one, shows its files in ' +
+    'the order of their names, with their sizes. It reads no content.',
   arguments: [{ name: 'bucket', description: 'the name given to openFiles', isOptional: true }],
   flags: [
     { key: 'prefix', kind: 'text', placeholder: 'text', description: 'only names that begin so' },
