@@ -3,32 +3,13 @@
 import type { CallFailure } from '../../network/frames/index.ts';
 import type { NodeRecord, ShardRecord } from '../../protocols/metadata/index.ts';
 import type { ThemisEvent } from '../../runtime/base/index.ts';
-import type { ThemisOptions } from '../../runtime/config/index.ts';
+import type { nodeOptionNames, ThemisOptions } from '../../runtime/config/index.ts';
 import type { SloOptions, SloReport } from '../../runtime/slo/index.ts';
 import type { Health } from '../../store/contract/index.ts';
 import type { ReplicaSummary } from '../replica/index.ts';
 
 /** Engine options that a node accepts; the cluster decides the others. */
-export type NodeStoreOptions = Pick<
-  ThemisOptions,
-  | 'electionTimeoutMs'
-  | 'syncMode'
-  | 'kernel'
-  | 'memoryBytes'
-  | 'cacheBytes'
-  | 'compression'
-  | 'computeThreads'
-  | 'segmentBytes'
-  | 'ringBytes'
-  | 'snapshotLogBytes'
-  | 'snapshotSecondsMax'
-  | 'archive'
-  | 'archiveKeyFile'
-  | 'archiveRetentionSeconds'
-  | 'restore'
-  | 'recovery'
-  | 'slo'
->;
+export type NodeStoreOptions = Pick<ThemisOptions, (typeof nodeOptionNames)[number]>;
 
 export interface FailoverOptions {
   /** The node joins without replicas, and takes those of the first node that is lost. */
