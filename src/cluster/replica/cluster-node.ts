@@ -59,7 +59,7 @@ import { fitnessBoundsFor } from './driver/fitness.ts';
 import { NodeDriver } from './driver/node-driver.ts';
 import type { ShardHost } from './host/shard-host.ts';
 import { markDiverged } from './last-copy.ts';
-import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.ts';
+import { endsAfter, type LogEnd, lastOf, unknownEnd, writeLogEnds } from './log-ends.ts';
 import { blockBytesMaxOf, keptBytesMaxOf, segmentLimitsOf } from './log-limits.ts';
 import { shardFolder } from './node-folder.ts';
 import { NodeRest } from './node-rest.ts';
@@ -133,17 +133,19 @@ export interface OpenedNode {
  * at most once, and never again after a stop; after `start`, only the replicas hold entries.
  */
 export class ClusterNode {
+  readonly backend: Backend;
   readonly self: MemberName;
   readonly largeValues: LargeValues;
+  readonly log: Log;
   readonly report: LogReport;
   readonly replication: ReplicationMeter;
   readonly openMs: number;
-  readonly #hosts: ShardHost[];
+  /** Every group, by number. */
+  readonly hosts: readonly ShardHost[];
   /** By the number of the shard. */
   readonly #services = new Map<number, ShardService>();
   readonly #options: ClusterNodeOptions;
   readonly #opened: OpenedNode;
-  readonly #log: Log;
   readonly #recovered: OpenedNode['recovered'];
   #driver: NodeDriver | null = null;
   readonly #rest: NodeRest;
@@ -155,14 +157,15 @@ export class ClusterNode {
     const { node, incarnation } = options.membership.self;
     this.self = { node, incarnation };
     this.#options = options;
+    this.backend = options.backend;
     this.#opened = opened;
-    this.#log = opened.log;
+    this.log = opened.log;
     this.#recovered = opened.recovered;
     this.report = opened.report;
     this.largeValues = opened.largeValues;
-    this.#hosts = opened.hosts;
+    this.hosts = opened.hosts;
     assert(
-      this.#hosts.every(({ group }, at) => group === at),
+      this.hosts.every(({ group }, at) => group === at),
       'hosts are ordered by group',
     );
     this.openMs = opened.openMs;
@@ -178,16 +181,8 @@ export class ClusterNode {
     });
   }
 
-  get backend(): Backend {
-    return this.#options.backend;
-  }
-
   get history(): WatchHistory {
     return this.#rest.history;
-  }
-
-  get log(): Log {
-    return this.#log;
   }
 
   /** The node's folder, as compute tasks take it. */
@@ -195,14 +190,9 @@ export class ClusterNode {
     return { directory: this.#options.directory, kernel: this.#options.options.kernel };
   }
 
-  /** Every group, by number. */
-  get hosts(): readonly ShardHost[] {
-    return this.#hosts;
-  }
-
   /** The service through which routers call a shard; undefined if the node lacks the shard. */
   serviceOf(shard: number): ShardService | undefined {
-    const host = this.#hosts[groupOf(shard)];
+    const host = this.hosts[groupOf(shard)];
     const generation = generationOf(shard);
     if (host === undefined || generation > generationsMax) return undefined;
     return this.#services.getOrInsertComputed(shard, () => {
@@ -216,7 +206,7 @@ export class ClusterNode {
   /** Joins the next group with these initial members; resolves when that is durable. */
   async addGroup(founders: readonly MemberName[]): Promise<void> {
     assert(this.#isStarted, 'a group is added after `start` has hosted the others');
-    const group = this.#hosts.length;
+    const group = this.hosts.length;
     // An earlier process may have exited after creating the journal, before recording the group.
     const recovered = this.#recovered.get(group) ?? firstGroup(firstMembership(founders));
     const host = await this.#opened.openHost(group);
@@ -228,7 +218,7 @@ export class ClusterNode {
       await host.close();
       throw error;
     }
-    this.#hosts.push(host);
+    this.#opened.hosts.push(host);
     await host.driver.whenJournalled(group);
   }
 
@@ -238,14 +228,6 @@ export class ClusterNode {
       const committed = this.#driver?.replica(group)?.commitIndex ?? 0;
       return sum + Math.max(0, committed - appliedIndex);
     }, 0);
-  }
-
-  get ringUsedBytes(): number {
-    return this.#log.usedBytes;
-  }
-
-  get computeQueued(): number {
-    return this.#options.backend.computeQueued();
   }
 
   /** The repair of large values, for each shard that this node leads and that has any. */
@@ -380,7 +362,7 @@ export class ClusterNode {
       boot: this.report.boot,
       ballotCeiling: this.report.ballotCeiling,
       hasShortCommand: (block) => block.hasKind(entryKinds.command, isShortCommand),
-      log: this.#log,
+      log: this.log,
       kernel: backend.kernel.kernel,
       clock,
       timers,
@@ -437,7 +419,7 @@ export class ClusterNode {
   /** See NodeRest.beforeStop. Never rejects, since it only saves work. */
   async shortenLog(): Promise<void> {
     const driver = this.#driver;
-    if (driver?.isRunning !== true || this.#log.spaceLevel > spaceLevels.ok) return;
+    if (driver?.isRunning !== true || this.log.spaceLevel > spaceLevels.ok) return;
     const { linkedSegmentsMax = Number.POSITIVE_INFINITY } = this.#segmentLimits;
     await outcomeOf(() => this.#rest.beforeStop(driver, linkedSegmentsMax));
   }
@@ -481,7 +463,7 @@ export class ClusterNode {
     const { backend, metrics, disks } = this.#options;
     const { clock, timers, events } = backend;
     const disk = new DiskWatch({
-      log: this.#log,
+      log: this.log,
       clock,
       timers,
       events,
@@ -494,7 +476,7 @@ export class ClusterNode {
       },
       changed: () => void disks?.round(),
     });
-    this.#log.onFull(() => disk.logFull());
+    this.log.onFull(() => disk.logFull());
     this.#opened.undo.add(() => disk.close());
     return new DiskRoom({
       node: this.self.node,
@@ -513,8 +495,4 @@ function foundersOf(group: number, known: NodeMembership): readonly MemberName[]
   if (record?.founders !== undefined) return record.founders;
   const members = foundingMembers(group, known.founders, known.replicas);
   return members.map((node) => ({ node, incarnation: 1 }));
-}
-
-function lastOf({ blocks, baseIndex: index, baseBallot: ballot }: RecoveredGroup): LogEnd {
-  return blocks.at(-1)?.last ?? { index, ballot };
 }

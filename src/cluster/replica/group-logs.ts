@@ -13,7 +13,7 @@ import { must } from '../../runtime/base/index.ts';
 import type { Backend } from '../../store/core/index.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import { canElect } from './election-rehearsal.ts';
-import { endsAfter, type LogEnd, unknownEnd } from './log-ends.ts';
+import { endsAfter, type LogEnd, lastOf, unknownEnd } from './log-ends.ts';
 import {
   bestLog,
   endOf,
@@ -84,7 +84,7 @@ export function compareReplicas(
 export function hasReplica(backend: OpenedLogs['backend'], node: ClusterNode, group: number) {
   const recovered = node.recovered(group);
   return (
-    recovered !== null && isMember(backend, node.self, recovered) && lastIndexOf(recovered) > 0
+    recovered !== null && isMember(backend, node.self, recovered) && lastOf(recovered).index > 0
   );
 }
 
@@ -146,7 +146,7 @@ export function canContinue(logs: OpenedLogs, group: number): boolean {
   const { kernel } = logs.backend.kernel;
   const candidates = journalsOf(logs, group);
   const isUnsure = candidates.some(({ recovered }) => {
-    if (!recovered.tailKnown || endOf(recovered).index < lastIndexOf(recovered)) return true;
+    if (!recovered.tailKnown || endOf(recovered).index < lastOf(recovered).index) return true;
     // A node that rejoined without its data has another incarnation than the voter.
     const voters = votersOf(newestMembership(recovered, kernel));
     const present = voters.filter((voter) => nodeNamed(logs, voter) !== undefined);
@@ -172,10 +172,6 @@ function hasAll({ recovered }: NodeLog, logs: OpenedLogs, group: number): boolea
     return endsAfter(known ?? unknownEnd, end);
   });
   return uncertain.length < voters.length / 2;
-}
-
-function lastIndexOf({ blocks, baseIndex }: RecoveredGroup): number {
-  return blocks.at(-1)?.lastIndex ?? baseIndex;
 }
 
 /**

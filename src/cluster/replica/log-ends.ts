@@ -16,7 +16,7 @@
  * may accept entries after these ends.
  */
 
-import type { EntryName } from '../../protocols/consensus/index.ts';
+import type { EntryName, RecoveredGroup } from '../../protocols/consensus/index.ts';
 import { isOlderStart, type NodeStart } from '../../protocols/metadata/index.ts';
 import { bufferOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
@@ -47,6 +47,11 @@ const groupsMax = Math.floor((limits.blockBytes - 4 - endsOffset) / endBytes);
 /** Whether a log that ends at `a` ends after one that ends at `b`. */
 export function endsAfter(a: LogEnd, b: LogEnd): boolean {
   return a.ballot > b.ballot || (a.ballot === b.ballot && a.index > b.index);
+}
+
+/** The last entry of a journal, also after holes. */
+export function lastOf({ blocks, baseIndex: index, baseBallot: ballot }: RecoveredGroup): LogEnd {
+  return blocks.at(-1)?.last ?? { index, ballot };
 }
 
 export function writeLogEnds(

@@ -138,7 +138,7 @@ function sampleNodes(
   const most = (read: (node: ClusterNode) => number) => Math.max(0, ...nodes.map(read));
   const replicas = nodes.flatMap(({ hosts }) => hosts).flatMap(({ replica }) => replica ?? []);
   metrics.applyLagOperations.set(sum(({ applyLag }) => applyLag));
-  metrics.ringUsedBytes.set(sum(({ ringUsedBytes }) => ringUsedBytes));
+  metrics.ringUsedBytes.set(sum(({ log }) => log.usedBytes));
   metrics.pendingOperations.set(replicas.reduce((all, one) => all + one.pendingOperations, 0));
   metrics.cacheBytes.set(replicas.reduce((all, one) => all + one.cacheBytes, 0));
   const expiryLagsMs = replicas.map(({ store }) => store.expiries.lagMs);
@@ -146,7 +146,7 @@ function sampleNodes(
   const commitAgesMs = nodes.flatMap(({ commitAges }) => commitAges.map(({ ms }) => ms));
   metrics.oldestCommitSeconds.set(Math.max(0, ...commitAgesMs) / 1000);
   // The nodes of a process share their compute threads, and open side by side.
-  metrics.computeQueued.set(most(({ computeQueued }) => computeQueued));
+  metrics.computeQueued.set(most(({ backend }) => backend.computeQueued()));
   metrics.recoverySeconds.set(most(({ openMs }) => openMs) / 1000);
   metrics.recoveryRecords.set(sum(({ report }) => report.records));
   metrics.recoveryCutBytes.set(sum(({ report }) => report.torn?.bytes ?? 0));
