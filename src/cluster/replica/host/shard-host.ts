@@ -94,6 +94,9 @@ const scarceChecksMin = 2;
  * it; a failed state does not lead, unless it is only stalled; no state leads while it is fed.
  */
 export class ShardHost implements GroupListener {
+  readonly group: number;
+  readonly backend: Backend;
+  readonly values: ClusterValues;
   readonly #options: ShardHostOptions;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
@@ -123,6 +126,9 @@ export class ShardHost implements GroupListener {
 
   constructor(options: ShardHostOptions, prepared: PreparedReplica | null) {
     this.#options = options;
+    this.group = options.group;
+    this.backend = options.backend;
+    this.values = options.values;
     this.#prepared = prepared;
     this.#failure = new StateFailure(options.backend.timers);
     this.#aside = new AsideExpiry(options, () => this.#wholeReplica);
@@ -163,18 +169,6 @@ export class ShardHost implements GroupListener {
       heldIndex: () => this.#heldIndex,
       install: (snapshot, adopt) => this.#change(() => this.#install(snapshot, adopt)),
     });
-  }
-
-  get group(): number {
-    return this.#options.group;
-  }
-
-  get backend(): Backend {
-    return this.#options.backend;
-  }
-
-  get values(): ClusterValues {
-    return this.#options.values;
   }
 
   get driver(): NodeDriver {
@@ -294,7 +288,8 @@ export class ShardHost implements GroupListener {
     this.#driver = driver;
     this.#committedIndex = recovered.baseIndex;
     this.#sessions = WriteSessionTable.decode(recovered.sessions, this.#kernel);
-    const isEmpty = !hasEntries(recovered) && records.length === 0 && this.appliedIndex === 0;
+    const hasEntries = recovered.baseIndex > 0 || recovered.blocks.length > 0;
+    const isEmpty = !hasEntries && records.length === 0 && this.appliedIndex === 0;
     const isMember = memberOf(recovered.membership, driver.self.node) !== undefined;
     if (isEmpty && !isMember && !this.#receiver.hasFiles) this.#dormancy = 'dormant';
     await this.#changes.take(async () => {
@@ -451,7 +446,7 @@ export class ShardHost implements GroupListener {
     // The group may have added this node again during the awaits above.
     if (this.#paxos?.nextIndex !== 1) return this.#serve(await this.#open(prepared));
     this.#dormancy = 'dormant';
-    this.#receiver.endContinued();
+    this.#receiver.continued = null;
     this.#phase = settled;
     this.#failure.end();
     this.#options.changed(this.group);
@@ -666,7 +661,7 @@ export class ShardHost implements GroupListener {
     if (this.#isClosed || this.#failure.isActive) return;
     if (replica.doubts.ranges.length === 0) {
       this.#hasOldDoubts = false;
-      this.#receiver.endContinued();
+      this.#receiver.continued = null;
       this.driver.stateUsable(this.group, true);
     } else {
       const repair = new RangeRepair({
@@ -792,8 +787,4 @@ export class ShardHost implements GroupListener {
       if (isCurrent()) this.#restoreLater(error);
     }
   }
-}
-
-function hasEntries({ baseIndex, blocks }: RecoveredGroup): boolean {
-  return baseIndex > 0 || blocks.length > 0;
 }

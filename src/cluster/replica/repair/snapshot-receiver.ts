@@ -75,7 +75,7 @@ interface Receiving extends Pick<SnapshotPart, 'entryBallot' | 'chain'> {
  * only verified files are installed.
  */
 export class SnapshotReceiver {
-  /** Set from the install of an incomplete copy, until `endContinued`. */
+  /** Set from the install of an incomplete copy, until the state is whole or deleted. */
   continued: ContinuedCopy | null = null;
   readonly #options: SnapshotReceiverOptions;
   readonly #parts = new SerialQueue();
@@ -123,11 +123,6 @@ export class SnapshotReceiver {
     if (replica === undefined || leader === null || leader === driver.self.node) return;
     const { followedBallot: ballot, firstIndex, journalBase } = replica;
     this.#report(leader, { ballot, index: Math.max(firstIndex - 1, journalBase) }, 0, false);
-  }
-
-  /** The state is whole, or deleted. */
-  endContinued(): void {
-    this.continued = null;
   }
 
   close(): void {
