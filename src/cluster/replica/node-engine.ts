@@ -20,7 +20,7 @@ import { type DiskTrouble, systemFailure } from '../../runtime/io/index.ts';
 import type { Kernel } from '../../runtime/kernel/index.ts';
 import type { SloMonitor } from '../../runtime/slo/index.ts';
 import type { ShardHealthReport } from '../../storage/blob/index.ts';
-import { BlobReference, pagesOf, type StoredValue } from '../../storage/state/index.ts';
+import { BlobReference, pagesOf } from '../../storage/state/index.ts';
 import { type SpaceLevel, spaceLevels } from '../../storage/wal/index.ts';
 import type { Health } from '../../store/contract/index.ts';
 import {
@@ -75,6 +75,10 @@ export class NodeEngine {
   readonly pins: SnapshotPins;
   /** The last verdict, for metrics and objectives; set by the node. */
   health: () => Health | null = () => null;
+  readonly largeValues: LargeValues;
+  readonly background: BackgroundScheduler;
+  readonly kernel: Kernel;
+  readonly isReadOnly: boolean;
   readonly telemetry: NodeTelemetry;
   /** Counts the sagas that clients report. */
   readonly sagaMeter: EngineMetrics['sagas'];
@@ -120,6 +124,10 @@ export class NodeEngine {
   ) {
     this.node = node;
     this.#machine = machine;
+    this.largeValues = node.largeValues;
+    this.background = machine.own.background;
+    this.kernel = machine.own.kernel.kernel;
+    this.isReadOnly = machine.options.readOnly;
     this.telemetry = telemetry;
     const { timers } = machine.own;
     this.pins = createPins(machine.own, machine.options, telemetry.metrics);
@@ -161,10 +169,6 @@ export class NodeEngine {
     const [state, other] = [this.logState, this.node.backend.disk.trouble];
     const isWorse = state === 'hung' || (state === 'slow' && other === null);
     return isWorse ? { state, calls: 'writes of the log' } : other;
-  }
-
-  get largeValues(): LargeValues {
-    return this.node.largeValues;
   }
 
   /** Durable records ever written to the first `groups` journals; a crash never lowers it. */
@@ -218,10 +222,6 @@ export class NodeEngine {
     return this.node.hosts.some(({ group, isServing }) => group !== 0 && isServing);
   }
 
-  get isReadOnly(): boolean {
-    return this.#machine.options.readOnly;
-  }
-
   /** Whether a node's heartbeats arrive. True for this node once it participates. */
   hears(node: number): boolean {
     return this.running?.hears(node) === true;
@@ -258,14 +258,6 @@ export class NodeEngine {
   /** Takes a snapshot of every local state. */
   async takeSnapshot(): Promise<void> {
     for (const { replica } of this.node.hosts) await replica?.checkpoint.take();
-  }
-
-  get background(): BackgroundScheduler {
-    return this.#machine.own.background;
-  }
-
-  get kernel(): Kernel {
-    return this.#machine.own.kernel.kernel;
   }
 
   /** Members of the groups that this node leads and that have no change in progress. */
@@ -373,8 +365,8 @@ function nameOf({ node, incarnation }: MemberName): MemberName {
   return { node, incarnation };
 }
 
-export /** Adapts a shard's store to the interface that the cluster's directory uses. */
-function metadataStoreOn(store: Store): MetadataStore {
+/** Adapts a shard's store to the interface that the cluster's directory uses. */
+export function metadataStoreOn(store: Store): MetadataStore {
   return {
     get ballot() {
       return store.ballot;
@@ -387,12 +379,10 @@ function metadataStoreOn(store: Store): MetadataStore {
 async function allEntries(store: Store, range: KeyRange) {
   const entries: (readonly [Uint8Array, Uint8Array])[] = [];
   for await (const page of pagesOf(store.iterate(range), pageEntries)) {
-    for (const [key, value] of page) entries.push([key, bytesOf(value)]);
+    for (const [key, value] of page) {
+      assert(!(value instanceof BlobReference), 'metadata lies in the log, not on devices');
+      entries.push([key, value]);
+    }
   }
   return entries;
-}
-
-function bytesOf(value: StoredValue): Uint8Array {
-  assert(!(value instanceof BlobReference), 'metadata lies in the log, not on devices');
-  return value;
 }

@@ -92,6 +92,9 @@ interface HostedGroup {
 export class NodeDriver {
   /** The node has stopped because a leader lacks entries that are committed here. */
   hasDiverged = false;
+  readonly self: MemberName;
+  readonly boot: number;
+  readonly room: DiskRoom | undefined;
   readonly #options: NodeDriverOptions;
   readonly #node: PaxosNode<PaxosGroup>;
   readonly #journal: JournalQueue;
@@ -124,6 +127,9 @@ export class NodeDriver {
     this.#options = options;
     const { self, boot, connectivity: timing, observer, log, kernel, ballotCeiling } = options;
     const { leadsLast } = options;
+    this.self = self;
+    this.boot = boot;
+    this.room = options.room;
     this.#node = new PaxosNode<PaxosGroup>({ self, boot, timing, leadsLast, observer });
     this.fitness = new Fitness(
       options.fitness ?? fitnessBounds,
@@ -156,18 +162,6 @@ export class NodeDriver {
       driven: (group) => (this.isRunning ? this.#groups.get(group) : undefined),
       rebase: (group, bytesMax) => this.rebase(group, bytesMax),
     });
-  }
-
-  get self(): MemberName {
-    return this.#options.self;
-  }
-
-  get boot(): number {
-    return this.#options.boot;
-  }
-
-  get room(): DiskRoom | undefined {
-    return this.#options.room;
   }
 
   get isRunning(): boolean {

@@ -115,6 +115,9 @@ export interface OpenReplicaDeps
  * slots; its cache, expiry sweeper and repair run only while it leads, also during a handover.
  */
 export class OpenReplica implements StoreReplica {
+  readonly group: number;
+  readonly driver: NodeDriver;
+  readonly state: ReplicaState;
   readonly log: ShardLog;
   readonly store: Store;
   readonly snapshots: ReplicaSnapshots;
@@ -147,6 +150,9 @@ export class OpenReplica implements StoreReplica {
   constructor(deps: OpenReplicaDeps) {
     const { backend, driver, group, metrics, state, opened, blockBytesMax } = deps;
     this.#deps = deps;
+    this.group = group;
+    this.driver = driver;
+    this.state = state;
     this.#wholeFrom = wholeFrom(state.doubts);
     this.#prepared = this.#createPrepared();
     this.log = new ShardLog({
@@ -244,18 +250,6 @@ export class OpenReplica implements StoreReplica {
     this.checkpoint.conditions.stateIs('sound');
   }
 
-  get group(): number {
-    return this.#deps.group;
-  }
-
-  get driver(): NodeDriver {
-    return this.#deps.driver;
-  }
-
-  get state(): ReplicaState {
-    return this.#deps.state;
-  }
-
   get pendingOperations(): number {
     return this.store.committer.pending.size;
   }
@@ -265,15 +259,15 @@ export class OpenReplica implements StoreReplica {
   }
 
   get appliedIndex(): number {
-    return this.#deps.state.client.appliedIndex;
+    return this.state.client.appliedIndex;
   }
 
   whenApplied(index: number): Promise<void> {
-    return this.#deps.state.client.whenApplied(index);
+    return this.state.client.whenApplied(index);
   }
 
   get doubts(): StateDoubts {
-    return this.#deps.state.doubts;
+    return this.state.doubts;
   }
 
   /** Whether the keys outside the ranges in doubt are all as of the applied index. */
@@ -292,7 +286,7 @@ export class OpenReplica implements StoreReplica {
 
   /** The number of pinned versions, also at a follower. */
   get liveSnapshots(): number {
-    return this.#deps.state.liveSnapshots.count;
+    return this.state.liveSnapshots.count;
   }
 
   get openWriters(): number {
@@ -302,7 +296,7 @@ export class OpenReplica implements StoreReplica {
   /** Whether it leads, and has applied the entries of earlier leaders. */
   get isServing(): boolean {
     const { ballot } = this.log;
-    return ballot !== 0 && ballot === this.#servedBallot && this.#deps.driver.isRunning;
+    return ballot !== 0 && ballot === this.#servedBallot && this.driver.isRunning;
   }
 
   /** Whether the state can be read, also at a follower. */
@@ -359,7 +353,7 @@ export class OpenReplica implements StoreReplica {
     // A lost record may name any of them.
     if (!this.isWhole) return [];
     const candidates = values.filter((value) => !this.#deps.values.isNeeded(value));
-    await this.#deps.state.client.whenApplied(await this.confirm());
+    await this.state.client.whenApplied(await this.confirm());
     return this.#values.unnamed(candidates);
   }
 
@@ -375,7 +369,7 @@ export class OpenReplica implements StoreReplica {
 
   /** See ShardService. */
   async namedValues(values: readonly number[]): Promise<number[]> {
-    await this.#deps.state.client.whenApplied(await this.confirm());
+    await this.state.client.whenApplied(await this.confirm());
     this.#deps.values.replaced.clear();
     return this.#values.namedAmong(values);
   }
@@ -462,7 +456,7 @@ export class OpenReplica implements StoreReplica {
 
   /** The host closes and restores the state, while the other replicas serve. */
   stateFailed(error: ThemisError): void {
-    if (error.code === 'THEMIS_DISK_FULL' && this.#deps.state.client.isStalled) {
+    if (error.code === 'THEMIS_DISK_FULL' && this.state.client.isStalled) {
       this.#unapplied ??= new UnappliedEntries(
         this.log,
         this.store.committer.pending,
@@ -482,7 +476,7 @@ export class OpenReplica implements StoreReplica {
     this.audit.close();
     await this.store.stop();
     await this.store.committer.answered();
-    await this.#deps.state.close();
+    await this.state.close();
   }
 
   /** The index of a session's first entry is its id. */
