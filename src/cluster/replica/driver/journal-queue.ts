@@ -149,12 +149,5 @@ export class JournalQueue {
 
 /** The ballot in the header of the log record, for diagnosis only. */
 function ballotOf(record: JournalRecord): Ballot {
-  switch (record.type) {
-    case 'promise':
-    case 'base':
-      return record.promised;
-    case 'accept':
-    case 'repair':
-      return record.block.lastBallot;
-  }
+  return 'promised' in record ? record.promised : record.block.lastBallot;
 }
