@@ -13,9 +13,8 @@
  */
 import type { BusyValues, ErasureWaits, Obstacle } from '../../../store/contract/index.ts';
 import { type Backend, eraseDevices, visitFragments } from '../../../store/core/index.ts';
+import { inParts, type ValueFilter } from './fragment-upkeep.ts';
 import type { LocalFragments } from './local-fragments.ts';
-
-type ValueFilter = (values: readonly number[]) => Promise<readonly number[]>;
 
 export interface FragmentErasureDeps {
   readonly backend: Backend;
@@ -29,9 +28,6 @@ export interface FragmentErasureDeps {
   /** Filters for the values that no shard names, and that no snapshot or write needs. */
   readonly unneeded: ValueFilter;
 }
-
-/** Most values in one call to the leaders. */
-const askedMax = 1_000;
 
 const valueInUse: Obstacle = {
   cause: 'reader',
@@ -61,12 +57,4 @@ export async function eraseFragments(deps: FragmentErasureDeps): Promise<Obstacl
     },
     obstacleOf: () => valueInUse,
   });
-}
-
-async function inParts(values: readonly number[], filter: ValueFilter): Promise<number[]> {
-  const kept: number[] = [];
-  for (let at = 0; at < values.length; at += askedMax) {
-    kept.push(...(await filter(values.slice(at, at + askedMax))));
-  }
-  return kept;
 }

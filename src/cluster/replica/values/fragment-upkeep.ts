@@ -18,10 +18,12 @@ import { type RepairMetrics, Scrub, type ScrubStep } from '../../../storage/blob
 import type { DeviceSet, ExpectedFragment } from '../../../storage/device/index.ts';
 import type { LocalFragments } from './local-fragments.ts';
 
+export type ValueFilter = (values: readonly number[]) => Promise<readonly number[]>;
+
 export interface FragmentUpkeepDeps extends Timing {
   readonly fragments: LocalFragments;
   /** Filters for values that no shard names; each leader confirms its leadership first. */
-  readonly unnamed: (values: readonly number[]) => Promise<readonly number[]>;
+  readonly unnamed: ValueFilter;
   /** See replacedBytesMax. */
   readonly replacedBytesMax: () => number;
   readonly metrics: RepairMetrics;
@@ -32,6 +34,14 @@ export interface FragmentUpkeepDeps extends Timing {
 
 /** Most values in one call to the leaders. */
 const askedMax = 1_000;
+
+export async function inParts(values: readonly number[], filter: ValueFilter): Promise<number[]> {
+  const kept: number[] = [];
+  for (let at = 0; at < values.length; at += askedMax) {
+    kept.push(...(await filter(values.slice(at, at + askedMax))));
+  }
+  return kept;
+}
 
 /**
  * Invariants: one poll runs at a time; a fragment of a recently touched value is never collected.
@@ -72,11 +82,7 @@ export class FragmentUpkeep {
     await this.#visitAll((value, bytes) => {
       if (!fragments.recent.has(value)) found.set(value, bytes + (found.get(value) ?? 0));
     });
-    const garbage = new Set<number>();
-    const values = [...found.keys()];
-    for (let at = 0; at < values.length; at += askedMax) {
-      for (const value of await unnamed(values.slice(at, at + askedMax))) garbage.add(value);
-    }
+    const garbage = new Set(await inParts([...found.keys()], unnamed));
     const bytesMax = this.#deps.replacedBytesMax();
     for (const value of [...garbage].sort((a, b) => b - a)) {
       const bytes = found.get(value) as number;
