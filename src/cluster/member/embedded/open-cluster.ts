@@ -17,7 +17,6 @@ import {
   type Timers,
 } from '../../../runtime/io/index.ts';
 import { Runs, runsKey, unlessDamaged } from '../../../storage/state/index.ts';
-import { identityBytes } from '../../../storage/wal/index.ts';
 import { ArchiveBinding, type RecoveryReport } from '../../../store/contract/index.ts';
 import {
   type Backend,
@@ -30,6 +29,7 @@ import {
 import { createPins } from '../../../store/scans/index.ts';
 import type { Watches } from '../../../store/watch/index.ts';
 import { type NodeMachine, nodeTelemetry, observeNodes, portsOf } from '../../replica/index.ts';
+import { randomId } from '../directory/founding.ts';
 import { initialManifest } from '../stopped/cluster-folder.ts';
 import { type FoundCluster, findCluster } from '../stopped/survey.ts';
 import { Cluster } from './cluster.ts';
@@ -153,10 +153,8 @@ async function findOrCreate(backend: Backend, options: ValidatedOptions): Promis
   await migrateReplicas(backend, location);
   const found = findCluster(portsOf(backend), location);
   if (found === null) {
-    const id = Buffer.alloc(identityBytes);
-    backend.random.stream('cluster id').fill(id);
     const shape = {
-      clusterId: id.toString('hex'),
+      clusterId: randomId(backend.random),
       nodes: replicas ?? 1,
       groups: (shards ?? 1) + 1,
     };

@@ -6,7 +6,7 @@
  * A commit over several shards names a value in the record of its part before a key does. So the
  * records count like the catalog: the newest ones, and those from which a cut shows writes.
  */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { evictOldest, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import {
   type BlobDraft,
@@ -148,10 +148,7 @@ export class ShardValues implements StoreBlobs {
       this.#deps.values.release(value);
       this.upkeep.committed(value);
     }
-    for (const oldest of this.#ownValues) {
-      if (this.#ownValues.size <= ownValuesMax) break;
-      this.#ownValues.delete(oldest);
-    }
+    evictOldest(this.#ownValues, ownValuesMax);
   }
 
   async read(reference: BlobReference): Promise<Buffer> {

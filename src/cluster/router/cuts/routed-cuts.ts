@@ -3,6 +3,7 @@
 import { isLeaderLost, type KeyRange, must, ShortLivedMap } from '../../../runtime/base/index.ts';
 import { type StoreCursor, skipOf } from '../../../storage/state/index.ts';
 import type { Cut } from '../../../store/contract/index.ts';
+import { ListCursor } from '../../../store/scans/index.ts';
 import { scanLost, snapshotClosed } from '../reads/cut-errors.ts';
 import { ScanPoints } from '../reads/leader-round.ts';
 import type { ReadDeadlines } from '../reads/read-deadlines.ts';
@@ -70,7 +71,7 @@ export class RoutedCuts {
 
   /** Returns no entries for a closed snapshot; the iterator reports that error. */
   iterate(range: KeyRange, snapshot: number): StoreCursor {
-    return this.#snapshots.get(snapshot)?.iterate(range) ?? noEntries;
+    return this.#snapshots.get(snapshot)?.iterate(range) ?? new ListCursor([], range);
   }
 
   /** A scan that loses a node starts over once, unless it has already returned entries. */
@@ -156,9 +157,3 @@ function cursorOf(cut: Cut, range: KeyRange): StoreCursor {
   cut.release();
   return cursor;
 }
-
-const noEntries: StoreCursor = {
-  nextv: async () => [],
-  seek: () => undefined,
-  close: async () => undefined,
-};
