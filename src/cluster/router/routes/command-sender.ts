@@ -77,18 +77,14 @@ const firstWindowEntries = 16;
 
 export class CommandSender {
   readonly #leader: ShardLeader;
-  readonly #timers: Timers;
-  readonly #leaderWaitMs: number;
-  readonly #owner: SenderOptions['owner'];
+  readonly #options: SenderOptions;
   /** A burst of commands waits here, as transactions do, and does not overload the leader. */
   readonly #permits = new TransactionPermits();
   #current: SessionAtNode | null = null;
 
-  constructor(leader: ShardLeader, { timers, leaderWaitMs, owner }: SenderOptions) {
-    this.#owner = owner;
+  constructor(leader: ShardLeader, options: SenderOptions) {
     this.#leader = leader;
-    this.#timers = timers;
-    this.#leaderWaitMs = leaderWaitMs;
+    this.#options = options;
   }
 
   /** Null, and every error but THEMIS_OUTCOME_UNKNOWN, mean that nothing was written. */
@@ -121,7 +117,7 @@ export class CommandSender {
     const sequence = ++session.sent;
     const after = session.committed;
     let refusal: unknown;
-    const name = `${this.#owner?.() ?? ''}${service.group}-${session.id}-${sequence}`;
+    const name = `${this.#options.owner?.() ?? ''}${service.group}-${session.id}-${sequence}`;
     const answer = service.command({ session: session.id, sequence, name }, command);
     answer.catch((error: unknown) => {
       if (isThemisError(error) && errorCodes[error.code].outcome !== 'unknown') refusal = error;
@@ -168,8 +164,9 @@ export class CommandSender {
   /** Resolves with `closed` if the command was not written. Throws THEMIS_OUTCOME_UNKNOWN. */
   async #recover(command: ShardCommand, lost: LostCommand): Promise<LeaderOutcome> {
     if (writesOf(command.steps).length === 0) return closed;
+    const { timers, leaderWaitMs } = this.#options;
     // One wait for the next leader, and as long again for its answers.
-    const found = within(this.#timers, 2 * this.#leaderWaitMs, this.#outcomeOf(command, lost));
+    const found = within(timers, 2 * leaderWaitMs, this.#outcomeOf(command, lost));
     const outcome = await found.catch(harmless('the caller gets the cause of the lost answer'));
     if (outcome === undefined) throw outcomeUnknown(lost.cause);
     if (isThemisError(outcome)) throw outcome;
