@@ -99,14 +99,16 @@ export function readCluster(ports: FolderFiles, location: string): ClusterManife
     readBlock(ports, path, { ...clusterFormat, version: 1 });
   if (block === null) return null;
   const view = viewOf(block);
-  const shape = shapeOf(block);
+  const nodes = view.getUint8(33);
   return {
-    ...shape,
+    clusterId: bufferOf(block).toString('hex', 16, 32),
+    nodes,
+    groups: view.getUint16(34, true),
     state: view.getUint8(32) === states.created ? 'created' : 'creating',
-    incarnations: Array.from({ length: shape.nodes }, (_, at) => {
+    incarnations: Array.from({ length: nodes }, (_, at) => {
       return view.getUint32(listOffset + 4 * at, true);
     }),
-    starts: startsIn(view, shape),
+    starts: startsIn(view, nodes),
     isTakenOver: view.getUint32(36, true) === 1,
     mustRaiseVersions: view.getUint32(raiseOffset, true) === 1,
   };
@@ -136,7 +138,7 @@ export function writeCluster(
   writeBlock(ports, location, clusterName, block, clusterFormat);
 }
 
-function startsIn(view: DataView, { nodes }: ClusterShape): NodeStart[] {
+function startsIn(view: DataView, nodes: number): NodeStart[] {
   const starts = Array.from({ length: nodes }, (_, at): NodeStart => {
     const offset = startsOffset + startBytes * at;
     const [incarnation, boot] = [view.getUint32(offset, true), readU64(view, offset + 4)];
@@ -162,10 +164,4 @@ export function foundingMembership(
     revision: 0,
     starts: [],
   };
-}
-
-function shapeOf(block: Uint8Array): ClusterShape {
-  const view = viewOf(block);
-  const clusterId = bufferOf(block).toString('hex', 16, 32);
-  return { clusterId, nodes: view.getUint8(33), groups: view.getUint16(34, true) };
 }
