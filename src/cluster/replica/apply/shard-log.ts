@@ -388,7 +388,6 @@ export class ShardLog implements ReplicatedLog {
  * Invariant: it has exactly the indexes from `#first` to `#next` - 1.
  */
 export class PositionQueue {
-  #mask = 1023;
   #ends = new Uint32Array(1024);
   /** Index of the oldest record, and of the next one. */
   #first: number;
@@ -401,15 +400,15 @@ export class PositionQueue {
 
   /** The record of the next index ends at position `end`. */
   push(end: number): void {
-    if (this.#next - this.#first > this.#mask) this.#grow();
-    this.#ends[this.#next++ % (this.#mask + 1)] = end;
+    if (this.#next - this.#first >= this.#ends.length) this.#grow();
+    this.#ends[this.#next++ % this.#ends.length] = end;
   }
 
   /** Removes all records up to `index`, which must be present; returns its end position. */
   takeUpTo(index: number): number {
     assert(index >= this.#first && index < this.#next, 'the ring has the committed record');
     this.#first = index + 1;
-    return this.#ends[index % (this.#mask + 1)] as number;
+    return this.#ends[index % this.#ends.length] as number;
   }
 
   clear(nextIndex: number): void {
@@ -418,12 +417,11 @@ export class PositionQueue {
   }
 
   #grow(): void {
-    const size = (this.#mask + 1) * 2;
+    const size = this.#ends.length * 2;
     const ends = new Uint32Array(size);
     for (let index = this.#first; index < this.#next; index++) {
-      ends[index % size] = this.#ends[index % (this.#mask + 1)] as number;
+      ends[index % size] = this.#ends[index % this.#ends.length] as number;
     }
-    this.#mask = size - 1;
     this.#ends = ends;
   }
 }
