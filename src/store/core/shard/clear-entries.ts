@@ -190,13 +190,6 @@ export async function deleteOlder(
   return total;
 }
 
-/** `deleteOlder` in one command. Throws THEMIS_BATCH_TOO_LARGE. */
-async function deleteInOne(...asked: Parameters<typeof tryToDelete>): Promise<number> {
-  let deleted: number | null = null;
-  while (deleted === null) deleted = await tryToDelete(...asked);
-  return deleted;
-}
-
 /** Those of the keys that have a value which was not written after version `upTo`. */
 export async function olderOf(
   { reader }: ClearedStore,
@@ -210,24 +203,26 @@ export async function olderOf(
   });
 }
 
-/** Returns null, and deletes nothing, if one of the keys was written concurrently. */
-async function tryToDelete(
+/** `deleteOlder` in one command, retried after a concurrent write. Throws THEMIS_BATCH_TOO_LARGE. */
+async function deleteInOne(
   store: ClearedStore,
   metrics: EngineMetrics,
   keys: readonly Uint8Array[],
   upTo: number,
-): Promise<number | null> {
+): Promise<number> {
   const { committer } = store;
   const { recentWrites } = committer;
-  const begun = committer.beginTransaction();
-  try {
-    const old = await olderOf(store, keys, upTo);
-    if (old.length === 0) return 0;
-    const reads = { keys: old.map(nameOf), spans: [] };
-    const isUnchanged = () => recentWrites.isUnchanged(begun.version, reads);
-    return (await deleteIf(store, metrics, old, isUnchanged)) ? old.length : null;
-  } finally {
-    recentWrites.end(begun);
+  for (;;) {
+    const begun = committer.beginTransaction();
+    try {
+      const old = await olderOf(store, keys, upTo);
+      if (old.length === 0) return 0;
+      const reads = { keys: old.map(nameOf), spans: [] };
+      const isUnchanged = () => recentWrites.isUnchanged(begun.version, reads);
+      if (await deleteIf(store, metrics, old, isUnchanged)) return old.length;
+    } finally {
+      recentWrites.end(begun);
+    }
   }
 }
 
