@@ -10,11 +10,16 @@ import type { EventRecorder } from '../../../runtime/events/index.ts';
 import type { TimerHandle, Timing } from '../../../runtime/io/index.ts';
 import { type Log, type SpaceLevel, spaceLevels } from '../../../storage/wal/index.ts';
 
-export interface DiskWatchDeps extends Omit<SpaceReliefOptions, 'isWanted'> {
+export interface DiskWatchDeps extends Timing {
   readonly log: Pick<Log, 'spaceLevel' | 'spaceLeft' | 'mustShed' | 'makeRoom'>;
   readonly events: EventRecorder;
   /** Interval at which a full disk is checked. */
   readonly checkMs: number;
+  /** The newest record that is committed. */
+  readonly committedIndex: () => number;
+  /** See ShardSpace.free. */
+  readonly free: () => Promise<boolean>;
+  readonly failed: (error: unknown) => void;
   /** Truncates the log without a snapshot; see Checkpoint.shed. Called repeatedly. */
   readonly shed: () => void;
   /** Called after the level has changed, never within a call to the log. */
@@ -36,7 +41,7 @@ export class DiskWatch {
 
   constructor(deps: DiskWatchDeps) {
     this.#deps = deps;
-    this.#relief = new SpaceRelief({ ...deps, isWanted: () => this.level > spaceLevels.ok });
+    this.#relief = new SpaceRelief(deps);
   }
 
   get level(): SpaceLevel {
@@ -93,16 +98,6 @@ export class DiskWatch {
   }
 }
 
-interface SpaceReliefOptions extends Timing {
-  /** Whether the disk is still full. */
-  readonly isWanted: () => boolean;
-  /** The newest record that is committed. */
-  readonly committedIndex: () => number;
-  /** See ShardSpace.free. */
-  readonly free: () => Promise<boolean>;
-  readonly failed: (error: unknown) => void;
-}
-
 /** Deletes within this many milliseconds share one compaction. */
 const gatherMs = 100;
 /** The pause before the next compaction, as a multiple of the last one's duration. */
@@ -122,7 +117,7 @@ const resumeMs = 1_000;
  * Invariant: one compaction runs at a time, and none begins after `close`.
  */
 class SpaceRelief {
-  readonly #options: SpaceReliefOptions;
+  readonly #deps: DiskWatchDeps;
   #state:
     | { readonly kind: 'idle' }
     | { readonly kind: 'waiting'; readonly timer: TimerHandle }
@@ -133,16 +128,16 @@ class SpaceRelief {
   #doneTimes = 0;
   #pauseMs = gatherMs;
 
-  constructor(options: SpaceReliefOptions) {
-    this.#options = options;
+  constructor(deps: DiskWatchDeps) {
+    this.#deps = deps;
   }
 
   /** Schedules a compaction, unless all committed records were compacted. */
   start(): void {
     if (this.#state.kind !== 'idle') return;
-    const isDone = this.#options.committedIndex() === this.#doneIndex;
+    const isDone = this.#deps.committedIndex() === this.#doneIndex;
     if (isDone && this.#doneTimes === timesMax) return;
-    const timer = this.#options.timers.after(this.#pauseMs, () => {
+    const timer = this.#deps.timers.after(this.#pauseMs, () => {
       this.#state = { kind: 'working', done: this.#work() };
     });
     this.#state = { kind: 'waiting', timer };
@@ -157,7 +152,7 @@ class SpaceRelief {
   }
 
   async #work(): Promise<void> {
-    const { clock, isWanted, committedIndex, free, failed } = this.#options;
+    const { clock, log, committedIndex, free, failed } = this.#deps;
     const beganMs = clock.monotonicMs();
     const index = committedIndex();
     this.#doneTimes = index === this.#doneIndex ? this.#doneTimes + 1 : 1;
@@ -171,6 +166,6 @@ class SpaceRelief {
     this.#state = { kind: 'idle' };
     const leastMs = isComplete ? gatherMs : resumeMs;
     this.#pauseMs = Math.max(leastMs, pauseFactor * (clock.monotonicMs() - beganMs));
-    if (isWanted()) this.start();
+    if (log.spaceLevel > spaceLevels.ok) this.start();
   }
 }
