@@ -2,20 +2,17 @@
 import { isThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import { AuditLoop, type AuditLoopStep } from './audit-loop.ts';
-import type { Checkpoint } from './checkpoint.ts';
 import type { OrderAuditDeps } from './order-audit.ts';
 
 /** Shares the rate of the audits. Invariant: no step begins on a full disk or a damaged state. */
 export class DeletionCompactor {
   readonly #deps: OrderAuditDeps;
-  readonly #checkpoint: Checkpoint;
   readonly #loop: AuditLoop;
   /** Bytes that probes have read since the last compaction or pause. */
   #fruitlessBytes = 0;
 
-  constructor(deps: OrderAuditDeps, checkpoint: Checkpoint) {
+  constructor(deps: OrderAuditDeps) {
     this.#deps = deps;
-    this.#checkpoint = checkpoint;
     this.#loop = new AuditLoop(deps, {
       job: 'tombstones',
       firstDelayMs: limits.deletionPauseMs,
@@ -30,8 +27,8 @@ export class DeletionCompactor {
   }
 
   async #step(): Promise<AuditLoopStep> {
-    const checkpoint = this.#checkpoint;
-    const { tables } = this.#deps.state.store;
+    const { checkpoint, state } = this.#deps;
+    const { tables } = state.store;
     if (tables === undefined || !checkpoint.mayCompact) return this.#endPass(0);
     try {
       const { probedBytes, writtenBytes, freedBytes, endsPass } = await tables.compactDeletions();

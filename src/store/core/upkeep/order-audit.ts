@@ -13,10 +13,12 @@ import { limits } from '../../../runtime/config/index.ts';
 import { toUserKey, userKeysEnd } from '../../../storage/state/index.ts';
 import type { Backend, OpenState } from '../backend/backend.ts';
 import { AuditLoop, type AuditLoopDeps } from './audit-loop.ts';
+import type { Checkpoint } from './checkpoint.ts';
 
 export interface OrderAuditDeps extends AuditLoopDeps {
   readonly backend: Backend;
   readonly state: OpenState;
+  readonly checkpoint: Checkpoint;
   readonly stateDamaged: (error: ThemisError) => void;
 }
 

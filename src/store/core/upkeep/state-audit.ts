@@ -11,7 +11,6 @@ import type { TimerHandle } from '../../../runtime/io/index.ts';
 import type { AuditProgress } from '../../contract/index.ts';
 import type { AuditFinding, AuditPosition, TableFault } from '../state-files/audit-step.ts';
 import { AuditLoop, type AuditLoopStep } from './audit-loop.ts';
-import type { Checkpoint } from './checkpoint.ts';
 import { DeletionCompactor } from './deletion-compactor.ts';
 import { OrderAudit, type OrderAuditDeps } from './order-audit.ts';
 
@@ -19,7 +18,6 @@ import { OrderAudit, type OrderAuditDeps } from './order-audit.ts';
 const protectMsMax = 60_000;
 
 export interface StateAuditDeps extends OrderAuditDeps {
-  readonly checkpoint: Checkpoint;
   /** True for a store that takes no snapshots. */
   readonly isReadOnly?: boolean;
   /** Of the log of a plain store, which is audited with its state. */
@@ -56,7 +54,7 @@ export class StateAudit {
       step: (meter) => this.#step(meter),
     });
     this.#order = new OrderAudit(deps);
-    this.#deletions = new DeletionCompactor(deps, deps.checkpoint);
+    this.#deletions = new DeletionCompactor(deps);
     deps.checkpoint.conditions.onChange = () => this.#protectLater(limits.repairRetryMsMin);
     this.#protectLater(0);
   }
