@@ -29,6 +29,6 @@ function sizesOf(files: FileSystem, folder: string, pattern: RegExp): number[] {
   return names.sort().map((name) => files.stat(`${folder}/${name}`)?.bytes ?? 0);
 }
 
-function sumOf(sizes: readonly number[]): number {
+export function sumOf(sizes: readonly number[]): number {
   return sizes.reduce((sum, bytes) => sum + bytes, 0);
 }

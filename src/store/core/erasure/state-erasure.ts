@@ -19,6 +19,7 @@ import { quotedKey } from '../../../storage/blob/index.ts';
 import type { DeadValue } from '../../../storage/tables/index.ts';
 import type { ErasureWaits, Obstacle } from '../../contract/index.ts';
 import type { Backend, OpenState } from '../backend/backend.ts';
+import { firstKey, lastKey } from '../shard/shard-space.ts';
 import type { Checkpoint } from '../upkeep/checkpoint.ts';
 
 export interface StateErasureDeps {
@@ -27,10 +28,6 @@ export interface StateErasureDeps {
   readonly checkpoint: Checkpoint;
   readonly waits: ErasureWaits;
 }
-
-/** Bounds that enclose every key of the state. */
-const firstKey = new Uint8Array(0);
-const lastKey = Uint8Array.of(0xff, 0xff);
 
 export const openReader: Obstacle = {
   cause: 'reader',

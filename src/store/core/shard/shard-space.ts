@@ -5,6 +5,7 @@ import { decodeManifest, storedBytes } from '../../../storage/blob/index.ts';
 import {
   blobEntries,
   historyBound,
+  pagesOf,
   reservedKeysStart,
   toStoredKey,
   versionsKey,
@@ -25,8 +26,8 @@ export interface ShardSpaceDeps {
 const countedKeysMax = 100_000;
 const keysEnd = toStoredKey(reservedKeysStart);
 /** Bounds that enclose every key of the state. */
-const firstKey = new Uint8Array(0);
-const lastKey = Uint8Array.of(0xff, 0xff);
+export const firstKey = new Uint8Array(0);
+export const lastKey = Uint8Array.of(0xff, 0xff);
 
 export class ShardSpace implements StoreSpace {
   readonly #deps: ShardSpaceDeps;
@@ -66,14 +67,9 @@ export class ShardSpace implements StoreSpace {
     if (stateBytes >= unflushedBytes) return stateBytes;
     const iterator = store.iterate({ gte: toStoredKey(start), lt: toStoredKey(end) });
     let bytes = 0;
-    try {
-      for (let isAtEnd = false; !isAtEnd && bytes < stateBytes + unflushedBytes;) {
-        const page = await iterator.nextv(limits.sliceKeys);
-        for (const [key, record] of page) bytes += key.length + record.length;
-        isAtEnd = page.length === 0;
-      }
-    } finally {
-      await iterator.close();
+    for await (const page of pagesOf(iterator, limits.sliceKeys)) {
+      for (const [key, record] of page) bytes += key.length + record.length;
+      if (bytes >= stateBytes + unflushedBytes) break;
     }
     return Math.max(stateBytes, Math.min(bytes, stateBytes + unflushedBytes));
   }

@@ -20,7 +20,7 @@ import {
   spaceLevels,
 } from '../../../storage/wal/index.ts';
 import type { Backend, OpenState } from '../backend/backend.ts';
-import { logBytesOf, segmentSizesOf } from '../backend/light-folder.ts';
+import { logBytesOf, segmentSizesOf, sumOf } from '../backend/light-folder.ts';
 import type { WatchHistory } from '../log/watch-history.ts';
 import type { Checkpoint } from './checkpoint.ts';
 
@@ -176,8 +176,4 @@ async function worthSnapshotBytes({ state, checkpoint }: RestingShard): Promise<
   if (state.store.tables !== undefined) return checkpoint.linkedIntervalMin;
   const stateBytes = await state.store.approximateBytes(Buffer.alloc(0), Buffer.of(0xff, 0xff));
   return logPerCopiedByte * stateBytes;
-}
-
-function sumOf(numbers: readonly number[]): number {
-  return numbers.reduce((sum, number) => sum + number, 0);
 }
