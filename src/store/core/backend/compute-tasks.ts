@@ -20,7 +20,7 @@ import {
   type TableDeps,
   tableDeps,
 } from '../../../storage/tables/index.ts';
-import { adoptSnapshot, type Identity } from '../../../storage/wal/index.ts';
+import { adoptSnapshot } from '../../../storage/wal/index.ts';
 import { packPage } from '../../watch/index.ts';
 import { findInLog, type LogQuery } from '../apply/backlog-reader.ts';
 import { adoptMovedState, stateDirectory } from '../folder/state-copy.ts';
@@ -49,6 +49,7 @@ import {
   pruneAll,
   replacedTableBytes,
   type SnapshotOrder,
+  type SnapshotOwner,
   type StateRead,
   surveySnapshots,
   takeDigest,
@@ -56,11 +57,8 @@ import {
 } from '../state-files/snapshot-tasks.ts';
 import { copyPath, pruneIncoming, tableCopyTasks } from '../state-files/table-copy.ts';
 
-export interface ComputeTarget {
-  /** The data folder. */
-  readonly directory: string;
+export interface ComputeTarget extends SnapshotOwner {
   readonly kernel: string | undefined;
-  readonly identity: Identity;
   /** Whether a state that the task builds is compressed. Default true. */
   readonly compression?: boolean;
 }

@@ -24,15 +24,11 @@ import { limits } from '../../../runtime/config/index.ts';
 import { asThemisError } from '../../../storage/blob/index.ts';
 import { tablesDamaged } from '../../../storage/tables/index.ts';
 import type { Backend } from '../backend/backend.ts';
-import type { SnapshotKind } from '../state-files/snapshot-tasks.ts';
+import type { SnapshotKind, StoredSnapshot } from '../state-files/snapshot-tasks.ts';
 import { FileConditions } from './file-conditions.ts';
 import { ReplacedTables } from './replaced-tables.ts';
 
-export interface CheckpointResult {
-  readonly kind: SnapshotKind;
-  readonly index: number;
-  readonly bytes: number;
-}
+export type CheckpointResult = Omit<StoredSnapshot, 'path'>;
 
 export interface CheckpointOptions {
   readonly backend: Pick<

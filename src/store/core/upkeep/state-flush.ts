@@ -12,13 +12,10 @@ import { isThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import { hasDescriptors, type TimerHandle } from '../../../runtime/io/index.ts';
 import { isShortOfSpace, type Log, spaceLevels } from '../../../storage/wal/index.ts';
-import type { Backend, OpenState } from '../backend/backend.ts';
-import type { Checkpoint } from './checkpoint.ts';
+import type { Backend } from '../backend/backend.ts';
+import type { RestingShard } from './store-rest.ts';
 
-interface FlushedShard {
-  readonly state: OpenState;
-  readonly checkpoint: Pick<Checkpoint, 'mayCompact'>;
-}
+type FlushedShard = Pick<RestingShard, 'state' | 'checkpoint'>;
 
 export interface StateFlushDeps {
   readonly backend: Pick<Backend, 'timers' | 'events' | 'fileSystem'>;
