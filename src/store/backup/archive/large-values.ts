@@ -19,20 +19,6 @@ const [segmentDigits, identityDigits] = [12, 32];
 /** Large values that are copied concurrently. */
 export const largeAtOnce = 8;
 
-export interface ValuePart {
-  readonly objectName: string;
-  readonly segment: number;
-  readonly identity: string;
-  readonly index: number;
-}
-
-export interface ValueNote {
-  /** The name of the value. */
-  readonly name: string;
-  readonly segment: number;
-  readonly identity: string;
-}
-
 export function referenceOf(segment: number, manifest: Uint8Array): Buffer {
   return Buffer.concat([Buffer.from(digitsOf(segment)), manifest]);
 }
@@ -135,14 +121,15 @@ export async function isLacking({ store }: ArchiveObjects, name: string): Promis
   return (await store.has(noteNameOf(name))) && !(await store.has(`values/${name}-0`));
 }
 
-export async function listNotes({ store }: ArchiveObjects): Promise<ValueNote[]> {
+/** `name` is that of the value. */
+export async function listNotes({ store }: ArchiveObjects) {
   return (await store.list('lacking')).flatMap((name) => {
     const [, segment, identity] = /^(\d{12})-(\w{32})$/.exec(name) ?? [];
     return identity === undefined ? [] : [{ name, identity, segment: Number(segment) }];
   });
 }
 
-export async function listValueParts({ store }: ArchiveObjects): Promise<ValuePart[]> {
+export async function listValueParts({ store }: ArchiveObjects) {
   return (await store.list('values')).flatMap((listed) => {
     const [, segment, identity, index] = /^(\d{12})-(\w{32})-(\d+)$/.exec(listed) ?? [];
     if (identity === undefined) return [];

@@ -63,12 +63,6 @@ interface ReplicaServe extends PreparedFolder {
   readonly kind: 'replica';
 }
 
-export interface ServingState {
-  readonly loop: StateLoop;
-  readonly store: KeyValueStore;
-  readonly applier: Applier;
-}
-
 export interface ServeDeps extends StateDeps {
   readonly ring: Uint8Array;
   readonly control: StateControl;
@@ -82,7 +76,7 @@ export interface ServeDeps extends StateDeps {
 }
 
 /** Opens the prepared state and builds the loop that applies commands to it. */
-export async function serveState(start: StateServe, deps: ServeDeps): Promise<ServingState> {
+export async function serveState(start: StateServe, deps: ServeDeps) {
   const { kernel, liveSnapshots, control, ring, unreferenced } = deps;
   const { meta, stream } = start;
   const batches =

@@ -29,10 +29,7 @@ export interface ExpiringCommitterDeps
 /** Bytes of keys in one round of the sweeper, if the log takes commands of four times that size. */
 const roundBytesMax = 128 * KiB;
 
-export function createExpiringCommitter(deps: ExpiringCommitterDeps): {
-  readonly committer: Committer;
-  readonly expiries: ExpirySweeper;
-} {
+export function createExpiringCommitter(deps: ExpiringCommitterDeps) {
   const { backend, state } = deps;
   const committer = new Committer({
     ...deps,
