@@ -321,7 +321,7 @@ export class ChangeStream {
     assert(this.#sourceOf(shard) === undefined, 'a group has one source');
     const { range, memory } = this.#options;
     const runs = must(this.#runsOf(shard), 'the runs of a source were read');
-    const subscription = new Subscription(range, { after, runs }, { memory, wake: this.#wake });
+    const subscription = new Subscription(range, { after, runs }, memory, this.#wake);
     this.#sources.push({ shard, subscription, reader: null });
     this.#numberedByMap = null;
   }

@@ -13,12 +13,6 @@ export interface ShardCommit {
   readonly changes: SharedChange[];
 }
 
-export interface SubscriptionDeps {
-  readonly memory: WatchMemory;
-  /** Called when a commit or a failure arrives while the watch waits. */
-  readonly wake: () => void;
-}
-
 /**
  * Invariants: `takenUpTo` never falls, and `after` only in `shorten`. The buffered commits are in
  * log order, and each is taken once.
@@ -26,6 +20,7 @@ export interface SubscriptionDeps {
 export class Subscription {
   /** The watched range, with its exclusive bounds included; `add` filters those out. */
   readonly span: KeySpan;
+  /** Called when a commit or a failure arrives while the watch waits. */
   readonly wake: () => void;
   /** Set by the reader: makes it drop the subscription. */
   drop: () => void = () => undefined;
@@ -50,12 +45,13 @@ export class Subscription {
   constructor(
     range: KeyRange,
     { after, runs }: { after: number; runs: Runs },
-    deps: SubscriptionDeps,
+    memory: WatchMemory,
+    wake: () => void,
   ) {
     this.runs = runs;
     this.span = spanOf(range);
-    this.wake = deps.wake;
-    this.#memory = deps.memory;
+    this.wake = wake;
+    this.#memory = memory;
     this.#place = { after, position: null };
     const open = [range.gte === undefined && range.gt, range.lte === undefined && range.lt];
     this.#excluded = open.flatMap((key) => (key ? [nameOf(key)] : []));
