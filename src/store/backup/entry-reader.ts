@@ -119,9 +119,8 @@ export function wholeValues(
     const page = ahead.splice(0, at < 0 ? ahead.length : at + 1);
     const entry = page[at];
     if (entry?.[1] instanceof BlobReference) {
-      const chunks: Buffer[] = [];
-      for await (const chunk of chunksOfKey(entry[0], readLarge(entry[1]))) chunks.push(chunk);
-      entry[1] = Buffer.concat(chunks);
+      const chunks = chunksOfKey(entry[0], readLarge(entry[1]));
+      entry[1] = Buffer.concat(await Array.fromAsync(chunks));
     }
     return page;
   });

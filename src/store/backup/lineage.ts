@@ -96,23 +96,19 @@ export function lossId(causes: readonly (string | Uint8Array)[]): string {
 }
 
 export function lineageWrite(lineage: Lineage): TransactionOperation {
-  const newest = (text: string | null) => text && textOf(runsIn(text).newest(inheritedRunsMax));
+  const newest = (text: string | null) => text && runsIn(text).newest(inheritedRunsMax).toBase64();
   const stores = lineage.stores.map((state) => ({ ...state, runs: state.runs?.map(newest) }));
   const value = Buffer.from(JSON.stringify({ ...lineage, stores }));
   return { type: 'put', key: lineageKey, value };
 }
 
 export function newestRuns(runs: RunRecords | null | undefined): RunRecords | undefined {
-  return runs?.map((text) => text && textOf(runsIn(text).tail(archivedRunsMax)));
+  return runs?.map((text) => text && runsIn(text).tail(archivedRunsMax).toBase64());
 }
 
 /** Adds the result of a later `newestRuns` of the same store. */
 export function continuedRuns(runs: RunRecords, newest: RunRecords): RunRecords {
-  return newest.map((text, group) => textOf(runsIn(runs[group]).continuedBy(runsIn(text))));
-}
-
-function textOf(record: Uint8Array): string {
-  return Buffer.from(record).toString('base64');
+  return newest.map((text, group) => runsIn(runs[group]).continuedBy(runsIn(text)).toBase64());
 }
 
 function runsIn(text: string | null | undefined): Runs {

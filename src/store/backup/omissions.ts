@@ -90,9 +90,9 @@ export class Omissions {
     const key = omissionsKey;
     if (this.isEmpty) return { type: 'del', key };
     const record: OmissionsRecord = {
-      keys: this.#keys.map(hexOf),
+      keys: this.#keys.map((lost) => lost.toHex()),
       moreKeys: this.#moreKeys,
-      ranges: this.#ranges.map(({ from, to }) => ({ from: hexOf(from), to: to && hexOf(to) })),
+      ranges: this.#ranges.map(({ from, to }) => ({ from: from.toHex(), to: to?.toHex() ?? null })),
     };
     return { type: 'put', key, value: Buffer.from(JSON.stringify(record)) };
   }
@@ -126,8 +126,4 @@ export function lostRangeText({ from, to }: KeyInterval): string {
 
 export function keyText(key: Uint8Array): string {
   return `"${printableText(key)}"`;
-}
-
-function hexOf(key: Uint8Array): string {
-  return Buffer.from(key).toString('hex');
 }

@@ -193,11 +193,8 @@ async function numbersIn(store: ArchiveObjects['store'], folder: string): Promis
 }
 
 export async function allSegments(archive: ArchiveObjects): Promise<Set<number>> {
-  const all = new Set<number>();
-  for await (const numbers of segmentNumbers(archive, 'oldest first')) {
-    for (const number of numbers) all.add(number);
-  }
-  return all;
+  const folders = await Array.fromAsync(segmentNumbers(archive, 'oldest first'));
+  return new Set(folders.flat());
 }
 
 /** 0 in a new archive. */
