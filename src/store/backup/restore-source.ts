@@ -244,14 +244,8 @@ export function withoutLost(
       }
     });
   };
-  return {
-    location: source.location,
-    iterate,
-    readLarge: (reference) => source.readLarge(reference),
-    floorRecord: () => source.floorRecord(),
-    lineage: () => source.lineage(),
-    omissions: () => source.omissions(),
-  };
+  const { location, readLarge, floorRecord, lineage, omissions } = source;
+  return { location, iterate, readLarge, floorRecord, lineage, omissions };
 }
 
 /**
