@@ -135,8 +135,6 @@ export interface DeviceStatus {
   readonly freeBytes: number;
 }
 
-/** The scope of a repair. */
-
 /** Size and placement of a key's value. */
 export interface ValueLayout {
   readonly bytes: number;

@@ -94,7 +94,6 @@ interface StoreOpening {
   readonly beganMs: number;
   /** This open has a reader of the log's history from its start; see watch-history.ts. */
   readonly hasReader: boolean;
-  /** See StoreUse. */
   /** Log and state report to it, once `assemble` has built it. */
   store?: PlainStore;
 }
