@@ -241,6 +241,10 @@ export class Store {
    */
   writeAt(operationsAt: OperationsAt): Promise<void> {
     this.#count.batch.inc();
+    return this.#writeAt(operationsAt);
+  }
+
+  #writeAt(operationsAt: OperationsAt): Promise<void> {
     try {
       return this.committer.writeAt(operationsAt);
     } catch (error) {
@@ -266,16 +270,10 @@ export class Store {
   /** Writes an empty command; its index separates earlier writes from later ones. */
   async mark(): Promise<number> {
     let markedAt = 0;
-    let written: Promise<void>;
-    try {
-      written = this.committer.writeAt((index) => {
-        markedAt = index;
-        return [];
-      });
-    } catch (error) {
-      throw this.counted(error);
-    }
-    await written;
+    await this.#writeAt((index) => {
+      markedAt = index;
+      return [];
+    });
     return markedAt;
   }
 
