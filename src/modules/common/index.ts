@@ -6,4 +6,5 @@ export { type AnyDatabase, checkName, optionsAmong, wholeNumber } from './argume
 export { cborEncoding, hasFields } from './cbor.ts';
 export { copyOfData, isSameData } from './copy-of-data.ts';
 export { joinTransaction } from './join-transaction.ts';
+export { type LevelWrite, type ModuleTransaction, storedWrite, writeIn } from './level-writes.ts';
 export { PageDecoder, unusual } from './page-decoder.ts';

@@ -7,7 +7,7 @@ import { harmless, invalid } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import type { Clock } from '../../runtime/io/index.ts';
 import type { SourceOptions, StreamSource } from '../../store/writes/index.ts';
-import { joinTransaction, optionsAmong } from '../common/index.ts';
+import { joinTransaction, optionsAmong, storedWrite } from '../common/index.ts';
 import { append } from './append.ts';
 import {
   attributeNames,
@@ -19,7 +19,7 @@ import {
   shortBody,
   sourceOf,
 } from './file-arguments.ts';
-import { changeIn, type FileOrigin, type NameWrite, storedChange } from './file-change.ts';
+import { changeIn, type FileOrigin, type NameWrite, plannedChange } from './file-change.ts';
 import { type FileStore, fileInfo, type NameRecord, newContentKey } from './file-store.ts';
 import type {
   FileCalls,
@@ -109,7 +109,9 @@ export function filePart({ store, clock }: Bucket, given: FileOperation): Promis
   return originOf(given, given as SourceOptions).then((origin) => {
     const change = { ...call, origin, nowMs: Math.floor(clock.wallMs()) };
     const key = storedKey(store.names as AnyLevel, change.name);
-    return { level: store.names, key, writes: (get) => storedChange(get, store, change) };
+    const writes: ModulePart['writes'] = (get, expiryClock) =>
+      plannedChange(get, store, change).map((write) => storedWrite(write, expiryClock));
+    return { level: store.names, key, writes };
   });
 }
 

@@ -5,17 +5,14 @@
  * Every change writes the record of each content whose names it counts. So two changes of one
  * content conflict, also under snapshot isolation.
  */
-import { type AnyLevel, ownStoredValue, storedKey } from '../../api/level/index.ts';
-import type { TransactionOperation } from '../../protocols/transaction/index.ts';
+import { type AnyLevel, storedKey } from '../../api/level/index.ts';
 import { ThemisError } from '../../runtime/base/index.ts';
 import type { PlanGet } from '../../store/writes/index.ts';
-import { cborEncoding } from '../common/index.ts';
+import { cborEncoding, type LevelWrite, type ModuleTransaction, writeIn } from '../common/index.ts';
 import type { CheckedAttributes } from './file-arguments.ts';
 import {
   type FileLevel,
   type FileStore,
-  type FileTransaction,
-  type FileWrite,
   fileInfo,
   isLive,
   lostContent,
@@ -24,7 +21,6 @@ import {
   partKey,
   uploadInfo,
   uploadKey,
-  writeIn,
 } from './file-store.ts';
 import type { FileInfo } from './types.ts';
 
@@ -44,11 +40,11 @@ export interface NameWrite extends CheckedAttributes {
   readonly nowMs: number;
 }
 
-type FilePlan<T> = Generator<Omit<FileWrite, 'value'>, T, unknown>;
+type FilePlan<T> = Generator<{ readonly level: object; readonly key: string }, T, unknown>;
 type FoundContent = Pick<NameRecord, 'content' | 'bytes'> & CheckedAttributes;
 
 /** Resolves with the new file, or with the one that was deleted. */
-export async function changeIn(tx: FileTransaction, store: FileStore, change: NameWrite) {
+export async function changeIn(tx: ModuleTransaction, store: FileStore, change: NameWrite) {
   const planner = new ChangePlanner(store, change);
   const plan = planner.plan();
   let step = plan.next();
@@ -60,22 +56,19 @@ export async function changeIn(tx: FileTransaction, store: FileStore, change: Na
   return step.value;
 }
 
-export function storedChange(get: PlanGet, store: FileStore, change: NameWrite) {
+/** The writes of a change in a command. */
+export function plannedChange(get: PlanGet, store: FileStore, change: NameWrite) {
   const planner = new ChangePlanner(store, change);
   const plan = planner.plan();
   for (let step = plan.next(); !step.done;) {
     const stored = get(storedKey(step.value.level as AnyLevel, step.value.key));
     step = plan.next(stored && cborEncoding.decode(stored));
   }
-  return planner.writes.map(({ level, key: own, value }): TransactionOperation => {
-    const key = storedKey(level as AnyLevel, own);
-    if (value === undefined) return { type: 'del', key };
-    return { type: 'put', key, value: ownStoredValue(level as AnyLevel, value) };
-  });
+  return planner.writes;
 }
 
 class ChangePlanner {
-  readonly writes: FileWrite[] = [];
+  readonly writes: LevelWrite[] = [];
   readonly #store: FileStore;
   readonly #change: NameWrite;
   /** By stored content, the names that it gains or loses. */

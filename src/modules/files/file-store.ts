@@ -14,20 +14,14 @@
  * append is writing.
  */
 import { hash, randomUUID } from 'node:crypto';
-import {
-  reservedSublevel,
-  type SublevelOf,
-  type Themis,
-  type Transaction,
-} from '../../api/database/index.ts';
+import { reservedSublevel, type SublevelOf, type Themis } from '../../api/database/index.ts';
 import { ThemisError } from '../../runtime/base/index.ts';
-import { type AnyDatabase, cborEncoding } from '../common/index.ts';
+import { type AnyDatabase, cborEncoding, type LevelWrite } from '../common/index.ts';
 import type { FileInfo, UploadInfo } from './types.ts';
 
-export const bucketPrefix = '$$files$';
+const bucketPrefix = '$$files$';
 
 export type FileLevel<V> = SublevelOf<unknown, string, V>;
-export type FileTransaction = Pick<Transaction<unknown, unknown>, 'in'>;
 
 export interface NameRecord extends Omit<FileInfo, 'name'> {
   readonly content: string;
@@ -48,14 +42,6 @@ export interface UploadRecord extends Omit<UploadInfo, 'bytes' | 'isComplete'> {
   readonly hasEnded: boolean;
 }
 
-/** A put, or without a value a delete. */
-export interface FileWrite {
-  /** A level of the FileStore. */
-  readonly level: object;
-  readonly key: string;
-  readonly value?: unknown;
-}
-
 export class FileStore {
   readonly names: FileLevel<NameRecord>;
   readonly contents: FileLevel<ContentRecord>;
@@ -74,25 +60,17 @@ export class FileStore {
     this.parts = level('parts', 'buffer');
   }
 
-  partDeletes(content: string, count: number): FileWrite[] {
+  partDeletes(content: string, count: number): LevelWrite[] {
     return Array.from({ length: count }, (_, n) => ({
       level: this.parts,
       key: partKey(content, n),
     }));
   }
 
-  uploadDeletes({ id, content, parts }: UploadRecord): FileWrite[] {
+  uploadDeletes({ id, content, parts }: UploadRecord): LevelWrite[] {
     const record = { level: this.uploads, key: uploadKey(id) };
     return [record, ...this.partDeletes(content, parts.length + 1)];
   }
-}
-
-export function writeIn(tx: FileTransaction, writes: readonly FileWrite[]): Promise<unknown> {
-  const written = writes.map(({ level, key, value }) => {
-    const own = tx.in(level as FileLevel<unknown>);
-    return value === undefined ? own.del(key) : own.put(key, value);
-  });
-  return Promise.all(written);
 }
 
 function tagOf(id: string): string {

@@ -4,7 +4,7 @@ import { rootOf } from '../../api/level/index.ts';
 import { harmless, ThemisError } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import type { Timing } from '../../runtime/io/index.ts';
-import { optionsAmong, wholeNumber } from '../common/index.ts';
+import { optionsAmong, wholeNumber, writeIn } from '../common/index.ts';
 import { append } from './append.ts';
 import {
   attributeNames,
@@ -20,7 +20,6 @@ import {
   type UploadRecord,
   uploadInfo,
   uploadKey,
-  writeIn,
 } from './file-store.ts';
 import type { UploadOptions, Uploads } from './types.ts';
 

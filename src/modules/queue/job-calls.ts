@@ -6,14 +6,16 @@ import { durationMs, instantMs, invalid } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import type { Clock } from '../../runtime/io/index.ts';
 import { isTime } from '../../store/writes/index.ts';
-import { cborEncoding, optionsAmong, wholeNumber } from '../common/index.ts';
 import {
-  firstFailedId,
-  type JobStore,
-  type JobTransaction,
-  type JobWrite,
+  cborEncoding,
+  type LevelWrite,
+  type ModuleTransaction,
+  optionsAmong,
   storedWrite,
-} from './job-store.ts';
+  wholeNumber,
+  writeIn,
+} from '../common/index.ts';
+import { firstFailedId, type JobStore } from './job-store.ts';
 import { type JobEvent, type JobState, jobChange, jobPhase } from './job-table.ts';
 import { checkedSchedule } from './schedule.ts';
 import type { AddOptions, FailedJob, JobOperation, QueueCalls } from './types.ts';
@@ -21,7 +23,10 @@ import type { AddOptions, FailedJob, JobOperation, QueueCalls } from './types.ts
 const scheduledRunId = /^(.+)@(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)(?:@[\da-f-]{36})*$/s;
 
 /** `prepare` checks and copies the arguments at the call, and returns the work of the transaction. */
-type JobWriter = <T>(id: unknown, prepare: () => (tx: JobTransaction) => Promise<T>) => Promise<T>;
+type JobWriter = <T>(
+  id: unknown,
+  prepare: () => (tx: ModuleTransaction) => Promise<T>,
+) => Promise<T>;
 
 const timeMsMax = 2 ** 47;
 const priorityMax = 2 ** 31;
@@ -125,7 +130,7 @@ function addEvent(clock: Clock, id: string, options: AddOptions): JobEvent {
   return { type: 'add', id, nowMs, job, rerun };
 }
 
-async function read(store: JobStore, tx: JobTransaction, id: string) {
+async function read(store: JobStore, tx: ModuleTransaction, id: string) {
   const [state] = await store.read(tx, [id]);
   return state;
 }
@@ -133,13 +138,13 @@ async function read(store: JobStore, tx: JobTransaction, id: string) {
 /** False if the table ignores the event. Throws THEMIS_CONFIG_INVALID. */
 async function apply(
   store: JobStore,
-  tx: JobTransaction,
+  tx: ModuleTransaction,
   old: JobState | undefined,
   event: JobEvent,
   data?: unknown,
 ) {
   const writes = changeWrites(store, old, event, data);
-  await store.write(tx, writes);
+  await writeIn(tx, writes);
   return writes.length > 0;
 }
 
@@ -149,7 +154,7 @@ function changeWrites(
   old: JobState | undefined,
   event: JobEvent,
   data: unknown,
-): JobWrite[] {
+): LevelWrite[] {
   const { id } = event;
   const change = jobChange(old, event);
   if (change.kind === 'ignore') return [];
@@ -227,7 +232,7 @@ function copyOfData(data: unknown): unknown {
  */
 async function originOf(
   store: JobStore,
-  tx: JobTransaction,
+  tx: ModuleTransaction,
   failed: FailedJob<unknown>,
 ): Promise<Pick<FailedJob<unknown>, 'dueMs' | 'scheduleId'>> {
   if (failed.dueMs !== undefined) return failed;

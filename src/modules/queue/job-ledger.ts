@@ -1,14 +1,8 @@
 /** The jobs that one transaction of a worker reads and changes. It bounds the bytes of the commit. */
 import { MiB } from '../../runtime/base/index.ts';
-import { cborEncoding } from '../common/index.ts';
+import { cborEncoding, type ModuleTransaction } from '../common/index.ts';
 import type { ExecutionFailure } from './failure.ts';
-import {
-  failedIds,
-  isValueUnreadable,
-  type JobMove,
-  type JobStore,
-  type JobTransaction,
-} from './job-store.ts';
+import { failedIds, isValueUnreadable, type JobMove, type JobStore } from './job-store.ts';
 import { type JobEvent, type JobState, jobChange, scheduleIdOf } from './job-table.ts';
 import { idIn, type JobSlot, originalSlot } from './slots.ts';
 import type { FailedJob } from './types.ts';
@@ -21,14 +15,14 @@ const idCopies = 7;
 const moveBytes = 512;
 
 export class JobLedger {
-  readonly #tx: JobTransaction;
+  readonly #tx: ModuleTransaction;
   readonly #store: JobStore;
   readonly #jobs = new Map<string, JobMove>();
   #bytes = 0;
   /** A failure that may not fit a transaction. The worker lists it, and then repeats its event. */
   oversized: FailedJob<unknown> | null = null;
 
-  constructor(tx: JobTransaction, store: JobStore) {
+  constructor(tx: ModuleTransaction, store: JobStore) {
     this.#tx = tx;
     this.#store = store;
   }

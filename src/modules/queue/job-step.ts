@@ -1,7 +1,8 @@
 /** One commit of a dispatcher: it renews claims, settles runs, wakes due jobs, and claims jobs. */
 import { must } from '../../runtime/base/index.ts';
+import { type ModuleTransaction, writeIn } from '../common/index.ts';
 import { JobLedger } from './job-ledger.ts';
-import { type JobStore, type JobTransaction, jobSlots } from './job-store.ts';
+import { type JobStore, jobSlots } from './job-store.ts';
 import {
   type ExecutionOutcome,
   isSuspect,
@@ -59,7 +60,7 @@ export interface WorkerStepResult {
 const overlapPauseMs = 1_000;
 
 export async function takeStep(
-  tx: JobTransaction,
+  tx: ModuleTransaction,
   store: JobStore,
   step: WorkerStep,
 ): Promise<WorkerStepResult> {
@@ -86,7 +87,7 @@ export async function takeStep(
   }
   await claimJobs(ledger, step, result);
   const { moves } = ledger;
-  await store.write(tx, store.movedWrites(moves));
+  await writeIn(tx, store.movedWrites(moves));
   for (const { state } of moves) {
     if (state?.claim === undefined) result.slots.push(...jobSlots(state));
   }

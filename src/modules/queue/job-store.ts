@@ -11,18 +11,21 @@
  *
  * Invariant: a state has the one slot that it names, and its data unless the job is removed.
  */
-import { reservedSublevel, type SublevelOf, type Transaction } from '../../api/database/index.ts';
-import { type AnyLevel, defaultTtl, ownStoredValue, storedKey } from '../../api/level/index.ts';
-import type { TransactionOperation } from '../../protocols/transaction/index.ts';
+import { reservedSublevel, type SublevelOf } from '../../api/database/index.ts';
+import { type AnyLevel, storedKey } from '../../api/level/index.ts';
 import { codeOf } from '../../runtime/base/index.ts';
-import type { Clock } from '../../runtime/io/index.ts';
-import { expiryOf, type PlanGet } from '../../store/writes/index.ts';
-import { type AnyDatabase, cborEncoding } from '../common/index.ts';
+import type { PlanGet } from '../../store/writes/index.ts';
+import {
+  type AnyDatabase,
+  cborEncoding,
+  type LevelWrite,
+  type ModuleTransaction,
+  writeIn,
+} from '../common/index.ts';
 import { type JobState, jobPhase } from './job-table.ts';
 import { type JobSlot, tierSlot } from './slots.ts';
 import type { FailedJob } from './types.ts';
 
-export type JobTransaction = Pick<Transaction<unknown, unknown>, 'in'>;
 export type JobPayload = readonly [token: string, data: unknown];
 
 type JobStateKey = [id: string] | [id: string, 'stop' | 'retry'];
@@ -31,13 +34,6 @@ export interface JobMove {
   readonly id: string;
   readonly old: JobState | undefined;
   readonly state: JobState | undefined;
-}
-
-/** A put, or without a value a delete. */
-export interface JobWrite {
-  readonly level: JobStore['states' | 'data' | 'slots'];
-  readonly key: unknown;
-  readonly value?: unknown;
 }
 
 export class JobStore {
@@ -61,7 +57,7 @@ export class JobStore {
    * takes its place.
    */
   async read(
-    tx: JobTransaction,
+    tx: ModuleTransaction,
     ids: readonly string[],
     slots: readonly JobSlot[] = [],
   ): Promise<(JobState | undefined)[]> {
@@ -85,21 +81,21 @@ export class JobStore {
     for (const [at, id] of ids.entries()) {
       const state = parsed[at];
       const removed = parseState(stops.get(id));
-      if (state && removed) await this.write(tx, this.#purge(id, removed));
+      if (state && removed) await writeIn(tx, this.#purge(id, removed));
       found.push(state ?? removed);
     }
     return found;
   }
 
   /** `read` of one id for a command, with the writes that it would make. */
-  readPlanned(get: PlanGet, id: string): { old: JobState | undefined; writes: JobWrite[] } {
+  readPlanned(get: PlanGet, id: string): { old: JobState | undefined; writes: LevelWrite[] } {
     const read = (key: JobStateKey) =>
       parseState(get(storedKey(this.states as AnyLevel, key))?.toString());
     const [state, removed] = [read([id]), read([id, 'stop'])];
     return { old: state ?? removed, writes: state && removed ? this.#purge(id, removed) : [] };
   }
 
-  #purge(id: string, { slot }: JobState): JobWrite[] {
+  #purge(id: string, { slot }: JobState): LevelWrite[] {
     return [
       { level: this.states, key: [id, 'stop'] },
       { level: this.slots, key: slot },
@@ -107,14 +103,14 @@ export class JobStore {
   }
 
   /** The id of a schedule's retried run that has a claim. That run may have ended. */
-  claimedRetry(tx: JobTransaction, scheduleId: string): Promise<string | undefined> {
+  claimedRetry(tx: ModuleTransaction, scheduleId: string): Promise<string | undefined> {
     return tx.in(this.states).get([scheduleId, 'retry']);
   }
 
   /** The states and slots of different jobs, and the deletes of the data of those that are gone. */
-  movedWrites(moves: readonly JobMove[]): JobWrite[] {
+  movedWrites(moves: readonly JobMove[]): LevelWrite[] {
     const { states, slots, data } = this;
-    const writes: JobWrite[] = [];
+    const writes: LevelWrite[] = [];
     // One retried run may end in the commit that claims the next.
     for (const { old } of moves) {
       if (isClaimedRetry(old)) writes.push({ level: states, key: [old.scheduleId, 'retry'] });
@@ -134,23 +130,6 @@ export class JobStore {
     }
     return writes;
   }
-
-  write(tx: JobTransaction, writes: readonly JobWrite[]): Promise<unknown> {
-    const written = writes.map(({ level, key, value }) => {
-      const own = tx.in(level as AnyLevel);
-      return value === undefined ? own.del(key) : own.put(key, value);
-    });
-    return Promise.all(written);
-  }
-}
-
-/** A write as a command takes it. */
-export function storedWrite(write: JobWrite, clock: Pick<Clock, 'wallMs'>): TransactionOperation {
-  const level = write.level as AnyLevel;
-  const key = storedKey(level, write.key);
-  if (write.value === undefined) return { type: 'del', key };
-  const expiresMs = expiryOf({ ttlMs: defaultTtl(level) }, clock);
-  return { type: 'put', key, value: ownStoredValue(level, write.value), expiresMs };
 }
 
 function isClaimedRetry(state: JobState | undefined): state is JobState & { scheduleId: string } {

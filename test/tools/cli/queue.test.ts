@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Themis } from '../../../src/api/database/index.ts';
+import { writeIn } from '../../../src/modules/common/index.ts';
 import { openQueue } from '../../../src/modules/queue/index.ts';
 import { JobStore } from '../../../src/modules/queue/job-store.ts';
 import { ThemisError } from '../../../src/runtime/base/index.ts';
@@ -66,7 +67,7 @@ test('the job of a dead worker waits from the end of its claim', async () => {
     const slot = ['run', Date.now() - 5_000, 0, 'a'];
     const state = { token: 't', slot, dueMs: 0, priority: 0, attempts: 1, claim: 'dead' };
     await store.states.transaction((tx) =>
-      store.write(tx, store.movedWrites([{ id: 'a', old: undefined, state }])),
+      writeIn(tx, store.movedWrites([{ id: 'a', old: undefined, state }])),
     );
     const { waiting, running, longestWaitMs } = await openQueue(db, 'mails').stats();
     assert.equal([waiting, running, longestWaitMs >= 5_000], [1, 0, true]);
