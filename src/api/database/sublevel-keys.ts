@@ -7,7 +7,7 @@
  *   a lease's key         the reserved key of the lease `prefix | name`, where its arbiter reads it
  */
 import { fenceKeyOf, isLeaseKey, leaseNameOf, recordKeyOf } from '../../protocols/leases/index.ts';
-import { assert, copyBytes, type KeyRange, sublevelBounds } from '../../runtime/base/index.ts';
+import { assert, type KeyRange, sublevelBounds } from '../../runtime/base/index.ts';
 import {
   BlobReference,
   type EntryVisitor,
@@ -23,6 +23,7 @@ import {
   skipOf,
 } from '../../storage/state/index.ts';
 import { checkKey } from '../../store/writes/index.ts';
+import { joinedBytes } from '../level/index.ts';
 
 interface HasKey {
   readonly key: Uint8Array;
@@ -50,11 +51,7 @@ export class SublevelKeys {
 
   /** The stored form of a range's bound, which never leaves the sublevel. */
   bound(key: Uint8Array): Buffer {
-    const { length } = this.#bytes;
-    const whole = Buffer.allocUnsafe(length + key.length);
-    copyBytes(whole, 0, this.#bytes, 0, length);
-    copyBytes(whole, length, key, 0, key.length);
-    return whole;
+    return joinedBytes(this.#bytes, key);
   }
 
   /** Throws THEMIS_KEY_TOO_LARGE: the prefix counts toward the limit. */

@@ -108,11 +108,11 @@ export function prefixed(level: AnyLevel, key: Uint8Array, isLocal = false): Uin
   return joinedBytes(level.prefixKey(noBytes, 'buffer', isLocal), key);
 }
 
-/** For short keys, two loops beat `Buffer.concat`. */
-export function joinedBytes(prefix: Uint8Array, key: Uint8Array): Buffer {
-  const whole = Buffer.allocUnsafe(prefix.length + key.length);
+/** `prefix`, and `key` from an offset on. For short keys, two loops beat `Buffer.concat`. */
+export function joinedBytes(prefix: Uint8Array, key: Uint8Array, from = 0): Buffer {
+  const whole = Buffer.allocUnsafe(prefix.length + key.length - from);
   copyBytes(whole, 0, prefix, 0, prefix.length);
-  copyBytes(whole, prefix.length, key, 0, key.length);
+  copyBytes(whole, prefix.length, key, from, key.length - from);
   return whole;
 }
 

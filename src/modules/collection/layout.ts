@@ -23,7 +23,13 @@
  * watches. Its stamp begins with half of the old stamp, by which a clear recognizes the record.
  */
 import { randomFillSync } from 'node:crypto';
-import { decodeTuple, encodeTuple, type NullOrder, quotedKey } from '../../api/level/index.ts';
+import {
+  decodeTuple,
+  encodeTuple,
+  joinedBytes,
+  type NullOrder,
+  quotedKey,
+} from '../../api/level/index.ts';
 import {
   assert,
   copyBytes,
@@ -253,7 +259,7 @@ export class CollectionLayout {
     }
     return tuples.map((tuple) => {
       const head = tupleOfFields(tuple, this.entries(index), fields, index);
-      return unique && !tuple.includes(null) ? head : followedBy(head, key, this.records.length);
+      return unique && !tuple.includes(null) ? head : joinedBytes(head, key, this.records.length);
     });
   }
 
@@ -270,7 +276,7 @@ export class CollectionLayout {
 
   /** The value of each of a record's entries. */
   pointerTo(key: Buffer, value: Buffer): Buffer {
-    return followedBy(value.subarray(header.length, recordStart), key, this.records.length);
+    return joinedBytes(value.subarray(header.length, recordStart), key, this.records.length);
   }
 
   /** The key of the record to which an entry points. */
@@ -323,14 +329,6 @@ function framed(stamp: Buffer, content: Buffer, { revision, oldest }: Revisions)
   value[value.writeUInt16BE(revision, end + 1)] = uint16Header;
   value.writeUInt16BE(oldest, value.length - fromEnd.oldest);
   return value;
-}
-
-/** `head`, and `tail` from an offset on. `Buffer.concat` of a view would take twice as long. */
-function followedBy(head: Buffer, tail: Buffer, from: number): Buffer {
-  const bytes = Buffer.allocUnsafe(head.length + tail.length - from);
-  copyBytes(bytes, 0, head, 0, head.length);
-  copyBytes(bytes, head.length, tail, from, tail.length - from);
-  return bytes;
 }
 
 function tupleOfFields(
