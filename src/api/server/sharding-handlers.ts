@@ -6,7 +6,7 @@ import { bufferOf, isBytes, type KeyRange, must } from '../../runtime/base/index
 import { limits } from '../../runtime/config/index.ts';
 import type { Clock, Timers } from '../../runtime/io/index.ts';
 import { lengthOf, valueOfKey } from '../../storage/blob/index.ts';
-import { ownRange } from '../../storage/state/index.ts';
+import { ownRange, pagesOf } from '../../storage/state/index.ts';
 import { PinnedCursor } from '../../store/scans/index.ts';
 import type { WatchSince } from '../../store/watch/index.ts';
 import { writeOnce } from './idempotent-write.ts';
@@ -54,16 +54,11 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
     scan: async function* ({ range, limit, reverse }, call) {
       const { peer } = call;
       const holding = peer.share.take('snapshots');
-      let opened: PinnedCursor | undefined;
       try {
         const found = store().iterate({ ...rangeOf(range), reverse });
         const holder = { kind: 'iterator', client: peerText(peer), holding } as const;
         const cursor = new PinnedCursor(found, store().pins, holder);
-        opened = cursor;
-        for (let left = limit === 0 ? Number.POSITIVE_INFINITY : limit; left > 0;) {
-          const page = await cursor.nextv(Math.min(left, pageEntries));
-          if (page.length === 0) return;
-          left -= page.length;
+        for await (const page of pagesOf(cursor, pageEntries, limit || Number.POSITIVE_INFINITY)) {
           let entries: { key: Buffer; value: Buffer }[] = [];
           let bytes = 0;
           for (const [key, value] of page) {
@@ -85,7 +80,6 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
         }
       } finally {
         holding.release();
-        await opened?.close();
       }
     },
   };
