@@ -5,9 +5,6 @@ import {
   commitProtocols,
   defaultBudget,
   defaultProtocol,
-  type Isolation,
-  type ProtocolName,
-  type TransactionBudget,
 } from '../../protocols/transaction/index.ts';
 import { invalid } from '../../runtime/base/index.ts';
 import { callOptions, isHooked, noOptions } from '../level/index.ts';
@@ -16,13 +13,7 @@ import { soleUpdate } from './transaction.ts';
 import type { SoleUpdate } from './update-groups.ts';
 
 /** The options with their defaults. */
-export interface TransactionTerms {
-  readonly budget: TransactionBudget;
-  readonly protocol: ProtocolName;
-  readonly isolation: Isolation;
-  readonly signal: TransactionOptions['signal'];
-  readonly lease: TransactionOptions['lease'];
-}
+export type TransactionTerms = Readonly<ReturnType<typeof termsOf>>;
 
 const defaultTerms = termsOf({});
 
@@ -37,7 +28,7 @@ export function checkedTerms(callback: unknown, given: TransactionOptions): Tran
   return termsOf(callOptions.update.check(given, isHooked(update.level)));
 }
 
-function termsOf(options: TransactionOptions): TransactionTerms {
+function termsOf(options: TransactionOptions) {
   const { timeoutMs = defaultBudget.timeoutMs, attemptsMax = defaultBudget.attemptsMax } = options;
   const { protocol = defaultProtocol, signal, lease } = options;
   if (lease !== undefined) checkFence(lease);

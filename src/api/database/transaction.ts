@@ -104,7 +104,6 @@ export interface CallbackExecution {
 interface NearOptions extends SignalOptions {
   readonly keyEncoding?: unknown;
   readonly valueEncoding?: unknown;
-  readonly snapshot?: unknown;
   readonly sublevel?: unknown;
 }
 

@@ -3,13 +3,10 @@
 import { ownFence } from '../../protocols/leases/index.ts';
 import { isBytes } from '../../runtime/base/index.ts';
 import { isOptions, noOptions } from './call-options.ts';
+import type { ReadOptions } from './level-options.ts';
 import { type AnyLevel, bytesOf, levelIn, optionsOf } from './levels.ts';
 
-interface KeptOptions {
-  readonly keyEncoding?: unknown;
-  readonly valueEncoding?: unknown;
-  readonly sublevel?: unknown;
-}
+type KeptOptions = Pick<ReadOptions, 'keyEncoding' | 'valueEncoding' | 'sublevel'>;
 
 /** Copies options. Anything else is returned as it is, for the call to reject. */
 export function ownOptions<T>(options: T): T {
