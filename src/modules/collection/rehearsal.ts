@@ -48,20 +48,7 @@ const shownFaultsMax = 10;
 /** Repeated fingerprints that one scan examines. Practically each of them is a conflict. */
 const suspectsMax = 1_000;
 
-/**
- * Resolves with the indexes that the upgrade has to drop. Rejects with the code of the first record
- * at fault: THEMIS_RECORD_INVALID, THEMIS_UNIQUE_CONFLICT or LEVEL_DECODE_ERROR.
- */
-export function rehearse(
-  db: ByteDatabase,
-  layout: CollectionLayout,
-  plan: UpgradePlan,
-  options: RehearsalOptions,
-): Promise<StoredIndex[]> {
-  return new UpgradeRehearsal(db, layout, plan, options).run();
-}
-
-class UpgradeRehearsal {
+export class UpgradeRehearsal {
   readonly #db: ByteDatabase;
   readonly #layout: CollectionLayout;
   readonly #plan: UpgradePlan;
@@ -86,6 +73,10 @@ class UpgradeRehearsal {
     this.#indexes = plan.migrates ? kept : plan.builds;
   }
 
+  /**
+   * Resolves with the indexes that the upgrade has to drop. Rejects with the code of the first
+   * record at fault: THEMIS_RECORD_INVALID, THEMIS_UNIQUE_CONFLICT or LEVEL_DECODE_ERROR.
+   */
   async run(): Promise<StoredIndex[]> {
     const { fingerprintBytes = fingerprintBytesMax } = this.#options;
     for (let first = 0; first < bucketCount && this.#faults.size === 0;) {

@@ -43,7 +43,7 @@ import {
   scannedSteps,
   type TransactionStarter,
 } from './passes.ts';
-import { rehearse } from './rehearsal.ts';
+import { UpgradeRehearsal } from './rehearsal.ts';
 import { RehearsedResults } from './rehearsed-results.ts';
 import { checkSample } from './sample.ts';
 import { withScannedTypes } from './stored-records.ts';
@@ -81,7 +81,8 @@ export class CollectionUpgrade {
     const { found, dropId } = await this.#find();
     const plan = planUpgrade(this.#layout, found, this.#options);
     if (dropId !== undefined) return;
-    await rehearse(this.#db, this.#layout, plan, { ...this.#options, ofCurrent: 'schema' });
+    const checks = { ...this.#options, ofCurrent: 'schema' } as const;
+    await new UpgradeRehearsal(this.#db, this.#layout, plan, checks).run();
     const indexed = found ? indexedFormulas(this.#layout, found, plan.definition) : [];
     await checkFormulas(this.#db, this.#layout, indexed, this.#options);
   }
@@ -126,7 +127,8 @@ export class CollectionUpgrade {
     while (found === undefined || hasJobs(plan) || plan.addsComputed) {
       const ofCurrent = plan.addsComputed ? 'computed' : undefined;
       const results = new RehearsedResults();
-      const obsolete = await rehearse(db, layout, plan, { ...options, ofCurrent, results });
+      const checks = { ...options, ofCurrent, results } as const;
+      const obsolete = await new UpgradeRehearsal(db, layout, plan, checks).run();
       // The rehearsal of a new computed field comes first, since its errors say more.
       if (plan.addsComputed) await checkSample(db, layout, options);
       await this.#finishIndexDrops(found);

@@ -5,7 +5,7 @@ import { open, openMemory, type Themis } from '../../../src/index.ts';
 import { type ByteDatabase, readDefinition } from '../../../src/modules/collection/definition.ts';
 import { bucketCount, FingerprintRound } from '../../../src/modules/collection/fingerprints.ts';
 import { CollectionLayout } from '../../../src/modules/collection/layout.ts';
-import { rehearse } from '../../../src/modules/collection/rehearsal.ts';
+import { UpgradeRehearsal } from '../../../src/modules/collection/rehearsal.ts';
 import { planUpgrade } from '../../../src/modules/collection/upgrade-plan.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { errorOf, refused, times, wrong } from '../../promises/trial.ts';
@@ -49,7 +49,7 @@ test('a rehearsal finds a conflict in whichever round has it', async () => {
   const layout = new CollectionLayout('items', key);
   const indexes = [{ name: 'byCode', fields: ['codes'], unique: true }];
   const plan = planUpgrade(layout, await readDefinition(bytes, layout), { indexes });
-  const run = () => rehearse(bytes, layout, plan, { fingerprintBytes: 2_048 });
+  const run = () => new UpgradeRehearsal(bytes, layout, plan, { fingerprintBytes: 2_048 }).run();
   assert.equal(await run(), []);
   for (let code = 0; code < 12; code++) {
     await items.put({ id: 300, codes: [code] });
