@@ -9,7 +9,7 @@
 import { randomUUID } from 'node:crypto';
 import { needsNoHistory } from '../../api/level/index.ts';
 import { codeOf, isThemisError, Waiters } from '../../runtime/base/index.ts';
-import { pause } from '../../runtime/io/index.ts';
+import { pause, retrying } from '../../runtime/io/index.ts';
 import { Agenda } from './agenda.ts';
 import { ClaimClock } from './claim-clock.ts';
 import {
@@ -374,19 +374,15 @@ export class Dispatcher {
   }
 
   /** When all workers are stopping, it waits for an outage to end only while their claims last. */
-  async #throughOutage<T>(call: () => Promise<T>): Promise<T> {
+  #throughOutage<T>(call: () => Promise<T>): Promise<T> {
     const { timers, policy } = this.#setting;
-    for (let waitedMs = 0; ; waitedMs += outagePauseMs) {
-      try {
-        return await call();
-      } catch (error) {
-        const isOver =
-          this.#over.signal.aborted || (this.#isStopping && waitedMs >= policy.claimMs);
-        if (isOver || !mayPass(error)) throw error;
-      }
+    return retrying(call, (error, failures) => {
+      const waitedMs = (failures - 1) * outagePauseMs;
+      const isOver = this.#over.signal.aborted || (this.#isStopping && waitedMs >= policy.claimMs);
+      if (isOver || !mayPass(error)) throw error;
       this.#dismissStopped();
-      await pause(timers, outagePauseMs);
-    }
+      return pause(timers, outagePauseMs);
+    });
   }
 }
 
