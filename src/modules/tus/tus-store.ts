@@ -1,7 +1,7 @@
 /** Keeps the uploads of tus as the uploads of a bucket, under the same ids. */
 import type { Readable } from 'node:stream';
 import { DataStore, ERRORS, Upload } from '@tus/server';
-import { codeOf, invalid } from '../../runtime/base/index.ts';
+import { codeOf, evictOldest, invalid } from '../../runtime/base/index.ts';
 import { limits } from '../../runtime/config/index.ts';
 import { optionsAmong, wholeNumber } from '../common/index.ts';
 import type { UploadInfo, Uploads } from '../files/index.ts';
@@ -62,9 +62,7 @@ export class ThemisTusStore extends DataStore {
     const contentType = metadata?.['filetype']?.slice(0, limits.fileNameCharactersMax);
     const options = { id, bytesTotal, contentType, metadata, ttlMs: this.#ttlMs };
     await this.#uploads.create(options).catch(throwAsTus);
-    this.#created.set(id, upload);
-    const [oldest = ''] = this.#created.keys();
-    if (this.#created.size > createdMax) this.#created.delete(oldest);
+    evictOldest(this.#created.set(id, upload), createdMax);
     return upload;
   }
 
