@@ -8,3 +8,4 @@ export { copyOfData, isSameData } from './copy-of-data.ts';
 export { joinTransaction } from './join-transaction.ts';
 export { type LevelWrite, type ModuleTransaction, storedWrite, writeIn } from './level-writes.ts';
 export { PageDecoder, unusual } from './page-decoder.ts';
+export { sublevelNames } from './sublevel-names.ts';

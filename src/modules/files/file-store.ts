@@ -16,10 +16,8 @@
 import { hash, randomUUID } from 'node:crypto';
 import { reservedSublevel, type SublevelOf, type Themis } from '../../api/database/index.ts';
 import { ThemisError } from '../../runtime/base/index.ts';
-import { type AnyDatabase, cborEncoding, type LevelWrite } from '../common/index.ts';
+import { type AnyDatabase, cborEncoding, type LevelWrite, sublevelNames } from '../common/index.ts';
 import type { FileInfo, UploadInfo } from './types.ts';
-
-const bucketPrefix = '$$files$';
 
 export type FileLevel<V> = SublevelOf<unknown, string, V>;
 
@@ -52,7 +50,7 @@ export class FileStore {
     const level = <V>(name: string, valueEncoding: unknown) => {
       // The default TTL of an enclosing sublevel would delete a file part by part.
       const options = { keyEncoding: 'utf8', valueEncoding, ttlMs: Infinity };
-      return reservedSublevel<string, V>(db, [bucketPrefix + bucket, name], options);
+      return reservedSublevel<string, V>(db, [`$$files$${bucket}`, name], options);
     };
     this.names = level('names', cborEncoding);
     this.contents = level('contents', cborEncoding);
@@ -121,15 +119,6 @@ export function lostContent(name: string): ThemisError {
 }
 
 /** The names of the buckets that have a file or an upload. */
-export async function listBuckets<K, V>(db: Themis<K, V>): Promise<string[]> {
-  const names: string[] = [];
-  const prefix = `!${bucketPrefix}`;
-  await using keys = db.keys<string>({ prefix, keyEncoding: 'utf8' });
-  for (let key = await keys.next(); key !== undefined; key = await keys.next()) {
-    const [, name] = /^([#%-~]+)!/.exec(key.slice(prefix.length)) ?? [];
-    if (name === undefined) continue;
-    names.push(name);
-    keys.seek(`${prefix}${name}"`);
-  }
-  return names;
+export function listBuckets<K, V>(db: Themis<K, V>): Promise<string[]> {
+  return sublevelNames(db, '!$$files$', /^!\$\$files\$([#%-~]+)!/);
 }

@@ -1,5 +1,6 @@
 /** Reads of queues for operators. They change nothing. */
 import type { Themis } from '../../api/database/index.ts';
+import { sublevelNames } from '../common/index.ts';
 import { type JobStore, jobStateKey, parseState } from './job-store.ts';
 import { type JobState, jobPhase } from './job-table.ts';
 import { compareSlots, idIn, type JobSlot, timeIn } from './slots.ts';
@@ -11,15 +12,7 @@ const pageJobs = 100;
 
 /** The names of the queues that have a job, a schedule or a failure. */
 export async function listQueues<K, V>(db: Themis<K, V>): Promise<string[]> {
-  const names: string[] = [];
-  await using keys = db.keys<string>({ prefix: '!$$queue{', keyEncoding: 'utf8' });
-  for (let key = await keys.next(); key !== undefined; key = await keys.next()) {
-    const [, name] = /^!\$\$queue\{([#%-~]+)\}!/.exec(key) ?? [];
-    if (name === undefined) continue;
-    names.push(name);
-    keys.seek(`!$$queue{${name}}"`);
-  }
-  return names.sort();
+  return (await sublevelNames(db, '!$$queue{', /^!\$\$queue\{([#%-~]+)\}!/)).sort();
 }
 
 /** A job whose delay or claim has ended is waiting, whether or not a worker has noticed. */
