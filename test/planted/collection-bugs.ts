@@ -25,7 +25,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   {
     name: 'the rest of a clear deletes a record that was written later',
     file: 'src/modules/collection/clears.ts',
-    find: 'hasVersion(value, versions.get(nameOfKey(key)))',
+    find: 'hasVersion(value, versions.get(latin1(key)))',
     replace: 'true',
     test: 'test/modules/collection/passes.test.ts',
     expects: 'a clear that fails in any commit',

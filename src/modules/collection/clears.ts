@@ -11,7 +11,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { SignalOptions } from '../../api/level/index.ts';
-import { bufferOf, KiB } from '../../runtime/base/index.ts';
+import { bufferOf, KiB, latin1 } from '../../runtime/base/index.ts';
 import { nodeClock, unlessRejected } from '../../runtime/io/index.ts';
 import { cborEncoding } from '../common/index.ts';
 import {
@@ -24,7 +24,7 @@ import {
 import { asBuffers, type CollectionLayout, hasVersion, versionOfRecord } from './layout.ts';
 import { commitStep, type ScannedRecord, stepBytesMax, type TransactionStarter } from './passes.ts';
 import type { StoredSpan } from './ranges.ts';
-import { type ChangeTerms, nameOfKey, writeChanges } from './writes.ts';
+import { type ChangeTerms, writeChanges } from './writes.ts';
 
 export interface ClearedRecords {
   readonly layout: CollectionLayout;
@@ -169,7 +169,7 @@ async function finishClear(access: ClearAccess, { id, lists }: ClearMark): Promi
 /** Resolves as `finishClear` does. */
 async function deleteListed(access: ClearAccess, list: ListedRecord[], listKey?: Buffer) {
   const { db, transact, layout } = access;
-  const versions = new Map(list.map(([key, version]) => [nameOfKey(key), version]));
+  const versions = new Map(list.map(([key, version]) => [latin1(key), version]));
   await commitStep(db, transact, list, async (tx, keys, isLast) => {
     const values = await tx.getMany(keys, asBuffers);
     // An opening has finished this list.
@@ -177,8 +177,8 @@ async function deleteListed(access: ClearAccess, list: ListedRecord[], listKey?:
     const unchanged: ScannedRecord[] = [];
     for (const [at, key] of keys.entries()) {
       const value = values[at];
-      if (value && hasVersion(value, versions.get(nameOfKey(key)))) unchanged.push([key, value]);
-      else versions.delete(nameOfKey(key));
+      if (value && hasVersion(value, versions.get(latin1(key)))) unchanged.push([key, value]);
+      else versions.delete(latin1(key));
     }
     await deleteStep(tx, layout, unchanged, { isStep: true });
     if (isLast && listKey) await tx.del(listKey, asBuffers);

@@ -9,7 +9,7 @@
  * pass checks every record again, so the rehearsal may miss a concurrent write.
  */
 import { abortable, type SignalOptions } from '../../api/level/index.ts';
-import { ThemisError, warnOnce } from '../../runtime/base/index.ts';
+import { latin1, ThemisError, warnOnce } from '../../runtime/base/index.ts';
 import { setImmediate } from '../../runtime/io/index.ts';
 import { type ByteDatabase, type StoredIndex, shapeIn } from './definition.ts';
 import { bucketCount, FingerprintRound, fingerprint, fingerprintBytesMax } from './fingerprints.ts';
@@ -30,7 +30,7 @@ import {
 import { scannedSteps } from './passes.ts';
 import { wholeSpan } from './ranges.ts';
 import type { UpgradePlan } from './upgrade-plan.ts';
-import { entriesOf, type IndexEntry, nameOfKey, uniqueConflict } from './writes.ts';
+import { entriesOf, type IndexEntry, uniqueConflict } from './writes.ts';
 
 export interface RehearsalOptions extends SignalOptions, Omit<RecordChecks, 'migrates'> {
   readonly fingerprintBytes?: number;
@@ -56,7 +56,7 @@ export class UpgradeRehearsal {
   /** The indexes that get new entries. */
   #indexes: readonly StoredIndex[];
   readonly #obsolete: StoredIndex[] = [];
-  /** The first fault of each record, by `nameOfKey`. */
+  /** The first fault of each record, by its key in latin1. */
   readonly #faults = new Map<string, { readonly key: Buffer; readonly error: ThemisError }>();
 
   constructor(
@@ -118,10 +118,10 @@ export class UpgradeRehearsal {
             key: Buffer.from(entry.owner),
             version: versionOfRecord(outcome.scanned[1]),
           };
-          const holder = holders.get(nameOfKey(entry.key));
+          const holder = holders.get(latin1(entry.key));
           if (holder?.key.equals(own.key) === false && (await this.#areUnchanged([holder, own])))
             this.#addFault(own.key, uniqueConflict(this.#layout, entry, holder.key));
-          else holders.set(nameOfKey(entry.key), own);
+          else holders.set(latin1(entry.key), own);
         }
       }
     }
@@ -189,8 +189,8 @@ export class UpgradeRehearsal {
   }
 
   #addFault(key: Buffer, error: ThemisError): void {
-    if (this.#faults.size === faultsMax || this.#faults.has(nameOfKey(key))) return;
-    this.#faults.set(nameOfKey(key), { key, error });
+    if (this.#faults.size === faultsMax || this.#faults.has(latin1(key))) return;
+    this.#faults.set(latin1(key), { key, error });
   }
 
   #refusal(): ThemisError {

@@ -13,7 +13,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ofCluster, readExpiry } from '../../api/database/index.ts';
 import type { SignalOptions } from '../../api/level/index.ts';
-import { ThemisError, warnOnce } from '../../runtime/base/index.ts';
+import { latin1, ThemisError, warnOnce } from '../../runtime/base/index.ts';
 import { unlessRejected } from '../../runtime/io/index.ts';
 import { finishClears } from './clears.ts';
 import {
@@ -49,7 +49,7 @@ import { checkSample } from './sample.ts';
 import { withScannedTypes } from './stored-records.ts';
 import type { IndexProgress, MigrationProgress, StandardSchema } from './types.ts';
 import { planUpgrade, type UpgradePlan, type WantedDefinition } from './upgrade-plan.ts';
-import { addEntries, nameOfKey, type RecordChange, writeChanges } from './writes.ts';
+import { addEntries, type RecordChange, writeChanges } from './writes.ts';
 
 export interface UpgradeOptions extends SignalOptions, WantedDefinition {
   readonly schema?: StandardSchema<unknown> | undefined;
@@ -239,7 +239,7 @@ export class CollectionUpgrade {
       const checks = { schema, results, migrates: jobs.migrates };
       for await (const slice of outcomeSlices(layout, checks, step)) {
         const scanned = slice.map((outcome) => outcome.scanned);
-        const outcomes = new Map(slice.map((outcome) => [nameOfKey(outcome.scanned[0]), outcome]));
+        const outcomes = new Map(slice.map((outcome) => [latin1(outcome.scanned[0]), outcome]));
         records += slice.length;
         const value = encodedPosition(scanned, records);
         await commitStep(db, this.#transact, scanned, async (tx, keys, isLast) => {
@@ -287,7 +287,7 @@ export class CollectionUpgrade {
     const rewritten: ScannedRecord[] = [];
     const ready: RecordOutcome[] = [];
     for (const [at, key] of keys.entries()) {
-      const [value, outcome] = [values[at], outcomes.get(nameOfKey(key))];
+      const [value, outcome] = [values[at], outcomes.get(latin1(key))];
       if (value === undefined) continue;
       if (!jobs.migrates || revisionOfRecord(value) >= layout.shape.revision)
         current.push([key, value]);
