@@ -82,14 +82,12 @@ export async function listLeases(
   store: Pick<PublicStore, 'iterate' | 'arbitration'>,
 ): Promise<LeaseStatus[]> {
   const names: string[] = [];
-  for await (const entries of pagesOf(store.iterate(leaseRecordKeys), pageRecords)) {
-    names.push(...entries.map(([key]) => leaseNameOf(key)));
-    if (names.length >= limits.leasesListedMax) break;
-  }
-  const listed = names.slice(0, limits.leasesListedMax).sort();
+  const pages = pagesOf(store.iterate(leaseRecordKeys), pageRecords, limits.leasesListedMax);
+  for await (const entries of pages) names.push(...entries.map(([key]) => leaseNameOf(key)));
+  names.sort();
   const statuses: (LeaseStatus | null)[] = [];
-  await inParallel(listed.length, concurrency, async (at) => {
-    statuses[at] = await store.arbitration.statusOf(listed[at] as string);
+  await inParallel(names.length, concurrency, async (at) => {
+    statuses[at] = await store.arbitration.statusOf(names[at] as string);
   });
   return statuses.filter((status) => status !== null);
 }
