@@ -135,11 +135,10 @@ export function openQueue<Data = unknown>(
       const setting = { ...globalTiming(), store, policy, meter, quarantine };
       const dispatcher = known?.takesWorkers ? known : new Dispatcher(setting);
       dispatchers.set(key, dispatcher);
-      const release = keepProcessAlive();
+      using _alive = keepProcessAlive();
       try {
         await dispatcher.work({ handle, concurrency, signal, shutdownMs });
       } finally {
-        release();
         if (!dispatchers.get(key)?.takesWorkers) dispatchers.delete(key);
       }
     },
