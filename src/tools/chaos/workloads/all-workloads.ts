@@ -92,8 +92,7 @@ export function placeIn(
 ): WorkloadContext {
   const generation = () => Math.floor((machineMs() - originMs) / generationMs);
   const keys = recordedKeys(db.sublevel(name), history);
-  // The clients of an upgrade are of the previous release.
-  const commit = 'commit' in db ? recordedCommit(db, name, history) : null;
+  const commit = recordedCommit(db, name, history);
   return { db, keys, commit, name, protocol, nodesClock, history, generation };
 }
 

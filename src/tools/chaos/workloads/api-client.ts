@@ -35,7 +35,7 @@ import {
 
 export interface ApiClientDeps extends ReadDeps {
   readonly db: WorkloadKeys;
-  readonly commit: WorkloadCommit | null;
+  readonly commit: WorkloadCommit;
   /** Unique in a run, also over restarts. */
   readonly number: number;
   /** Client slot, kept across restarts. Seats 0 and 1 each write one list without reading it. */
@@ -189,7 +189,6 @@ export class ApiClient {
   /** Appends to one fixed list, if both still have the versions that were read. */
   async #commit(): Promise<void> {
     const { db, commit, random } = this.#deps;
-    if (commit === null) return this.#conditional();
     const fixed = this.#lists().shared.filter((list) => !isMoving(list));
     const append = this.#append(this.#pick(fixed));
     await this.#perform('commit', [append], async () => {

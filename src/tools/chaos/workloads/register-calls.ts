@@ -1,7 +1,7 @@
 /** Each kind of read and write of the public API, as an operation on one register. */
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { codeOf, must } from '../../../runtime/base/index.ts';
+import { codeOf } from '../../../runtime/base/index.ts';
 import { type KeyValueInput, type KeyValueOutput, rangeOf } from '../../checker/index.ts';
 import { storeReads } from './reads.ts';
 import type { WorkloadWorker } from './workload.ts';
@@ -64,10 +64,7 @@ export function everyWrite(worker: CallingWorker, key: string, value: string): R
   const onConflict = onCode('THEMIS_VERSION_CONFLICT', false);
   const ifAbsent = () => keys.put(key, value, { ifAbsent: true }).then(() => true, onConflict);
   const committed = () =>
-    must(
-      commit,
-      'the client is of this release',
-    )([{ type: 'put', key, value, ifAbsent: true }]).then(
+    commit([{ type: 'put', key, value, ifAbsent: true }]).then(
       () => true,
       onCode('THEMIS_COMMIT_REFUSED', false),
     );

@@ -32,8 +32,7 @@ export interface WorkloadContext {
   readonly db: Themis;
   /** The sublevel that holds all keys of the run. */
   readonly keys: WorkloadKeys;
-  /** Null for a client that lacks the call. */
-  readonly commit: WorkloadCommit | null;
+  readonly commit: WorkloadCommit;
   /** The sublevel's name; also the prefix of saga and lease names. */
   readonly name: string;
   readonly protocol: ProtocolName;
