@@ -229,9 +229,9 @@ class ItemClient {
         return [...page.records, ...(page.cursor === undefined ? [] : await paged(page.cursor))];
       };
       const [all, byHandle, byTag] = await Promise.all([
-        collected(this.#items.values({ ...options, prefix: [period] })),
+        Array.fromAsync(this.#items.values({ ...options, prefix: [period] })),
         paged(),
-        collected(this.#items.by('byTag').values({ ...options, prefix: [period, tag] })),
+        Array.fromAsync(this.#items.by('byTag').values({ ...options, prefix: [period, tag] })),
       ]);
       // A snapshot does not stop the clock.
       const expired = new Set([...all, ...byHandle, ...byTag].filter((one) => !this.#isAlive(one)));
@@ -320,7 +320,7 @@ async function findInExpiries({ db, name, nodesClock }: WorkloadContext): Promis
 async function lastReads(items: ChaosItems, names: readonly string[]): Promise<KeyEvent[]> {
   let all: ChaosItem[] = [];
   const scan = await timedRead('the last scan', async () => {
-    all = await collected(items.values());
+    all = await Array.fromAsync(items.values());
     return sightings(names, textsByName(all));
   });
   const reads = [scan];
@@ -331,12 +331,6 @@ async function lastReads(items: ChaosItems, names: readonly string[]): Promise<K
 async function entrySighting(items: ChaosItems, item: ChaosItem) {
   const { record, expiresMs = null } = await items.getEntry([item.period, item.id]);
   return [[nameOfItem(item), shortened(record && JSON.stringify(record)), expiresMs] as const];
-}
-
-async function collected(records: AsyncIterable<ChaosItem>): Promise<ChaosItem[]> {
-  const all: ChaosItem[] = [];
-  for await (const record of records) all.push(record);
-  return all;
 }
 
 function nameOfItem({ period, id }: Pick<ChaosItem, 'period' | 'id'>): string {
