@@ -7,6 +7,7 @@
  * is equivalent to never taking effect. Read-only operations are placed as soon as they fit,
  * without backtracking: if any valid order exists from here, one exists that begins with them.
  */
+import { crc32 } from 'node:zlib';
 import { BitSet, type BitSetCopy } from './bit-set.ts';
 import { EntryList } from './entry-list.ts';
 import {
@@ -182,7 +183,7 @@ class Visited {
 
   /** Marks a configuration as visited; false if it, or one that subsumes it, already was. */
   add(answered: BitSet, open: BitSet, state: KeyValue): boolean {
-    const hash = answered.hash ^ Math.imul(hashOf(state), 0x01000193);
+    const hash = answered.hash ^ crc32(state ?? '');
     const chain = this.#places.get(hash);
     for (let place = chain; place !== undefined; place = place.next) {
       const isSame = place.state === state && answered.isEqualTo(place.answered);
@@ -191,14 +192,4 @@ class Visited {
     this.#places.set(hash, { answered: answered.copy(), open: open.copy(), state, next: chain });
     return true;
   }
-}
-
-/** FNV-1a over the UTF-16 units of a value. */
-function hashOf(state: KeyValue): number {
-  if (state === null) return 0x9e3779b9;
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < state.length; at++) {
-    hash = Math.imul(hash ^ state.charCodeAt(at), 0x01000193);
-  }
-  return hash;
 }
