@@ -14,7 +14,14 @@ import { textEncodings } from './common/encoding.ts';
 import { demoEngineFlags } from './common/engine-flags.ts';
 import { exitCodes } from './common/exit-codes.ts';
 import type { Flag } from './common/flag.ts';
-import { keyArgument, keyEncodingFlag, rangeFlags, secondsFlag } from './common/shared-flags.ts';
+import {
+  encodingFlag,
+  keyArgument,
+  keyEncodingFlag,
+  rangeFlags,
+  secondsFlag,
+  ttlFlag,
+} from './common/shared-flags.ts';
 import { consoleCommand, consolePortFlag } from './console/commands.ts';
 import { deviceCommands } from './device/commands.ts';
 import { fileCommands } from './file/commands.ts';
@@ -32,15 +39,6 @@ const seed: Flag = {
   min: 0,
   default: 1,
   description: 'decides every random choice',
-};
-
-const ttlFlag: Flag = {
-  key: 'ttlMs',
-  kind: 'number',
-  placeholder: 'ms',
-  min: 1,
-  max: limits.ttlMsMax,
-  description: 'milliseconds until the value expires (default: never)',
 };
 
 const get = dataCommand('get', async () => (await import('./value.ts')).get, {
@@ -76,14 +74,8 @@ const put = dataCommand('put', async () => (await import('./value.ts')).put, {
   arguments: [keyArgument, { name: 'value', description: 'the value', isOptional: true }],
   flags: [
     { key: 'file', kind: 'text', placeholder: 'path', description: 'take the value from a file' },
-    ttlFlag,
-    {
-      key: 'encoding',
-      kind: 'choice',
-      choices: textEncodings,
-      default: 'utf8',
-      description: 'how the value is written on the command line',
-    },
+    ttlFlag('milliseconds until the value expires (default: never)'),
+    encodingFlag('how the value is written on the command line'),
     keyEncodingFlag,
   ],
   examples: [
@@ -118,10 +110,7 @@ const increment = dataCommand('increment', async () => (await import('./value.ts
     { name: 'amount', description: 'an integer (default: 1)', isOptional: true },
   ],
   flags: [
-    {
-      ...ttlFlag,
-      description: 'milliseconds until the counter expires, unless it has a TTL already',
-    },
+    ttlFlag('milliseconds until the counter expires, unless it has a TTL already'),
     keyEncodingFlag,
   ],
   examples: [
@@ -143,13 +132,7 @@ const scan = dataCommand('scan', async () => (await import('./scan.ts')).run, {
     ...rangeFlags,
     { key: 'keysOnly', kind: 'switch', description: 'without the values' },
     { key: 'large', kind: 'switch', description: 'also the values that lie on devices' },
-    {
-      key: 'encoding',
-      kind: 'choice',
-      choices: textEncodings,
-      default: 'utf8',
-      description: 'how values are printed',
-    },
+    encodingFlag('how values are printed'),
     keyEncodingFlag,
   ],
   examples: [

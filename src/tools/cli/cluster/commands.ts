@@ -4,7 +4,7 @@ import { eventLevels } from '../../../runtime/base/index.ts';
 import type { CliArgument, CliCommand } from '../common/command.ts';
 import { command, type Declared, storeCommand } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
-import { connectionFlags } from '../common/shared-flags.ts';
+import { connectionFlags, limitFlag } from '../common/shared-flags.ts';
 
 const status = command('cluster status', async () => (await import('./status.ts')).run, {
   summary: 'say whether a cluster is healthy, and what may still fail',
@@ -46,14 +46,7 @@ const events = storeCommand('cluster events', async () => (await import('./event
       default: 'info',
       description: 'this level and above',
     },
-    {
-      key: 'limit',
-      kind: 'number',
-      min: 1,
-      max: 1_000_000,
-      default: 100,
-      description: 'at most so many, the newest',
-    },
+    limitFlag('at most so many, the newest', 100),
   ],
   examples: [
     { line: 'themis cluster events --dir ./n1', what: 'on the machine of a node' },

@@ -1,11 +1,10 @@
 /** The commands `themis collection ...`, as data. */
 
-import { limits } from '../../../runtime/config/index.ts';
 import type { CliCommand } from '../common/command.ts';
 import { dataCommand } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
 import type { Flag } from '../common/flag.ts';
-import { rangeFlags } from '../common/shared-flags.ts';
+import { rangeFlags, ttlFlag } from '../common/shared-flags.ts';
 
 const name = { name: 'name', description: 'the name of the collection' };
 const key = { name: 'key', description: 'one value, or a JSON array with a value for each field' };
@@ -52,17 +51,7 @@ const put = dataCommand('collection put', async () => (await import('./records.t
     'Stores one whole record, also in place of a value that cannot be decoded. A date is written ' +
     `as {"$date": ...}. Your program's schema does not check the record.`,
   arguments: [name, { name: 'record', description: 'JSON (default: stdin)', isOptional: true }],
-  flags: [
-    {
-      key: 'ttlMs',
-      kind: 'number',
-      placeholder: 'ms',
-      min: 1,
-      max: limits.ttlMsMax,
-      description: 'milliseconds until the record expires',
-    },
-    asIsFlag,
-  ],
+  flags: [ttlFlag('milliseconds until the record expires'), asIsFlag],
   examples: [
     { line: `themis collection put orders '{"id":7}' --dir ./data`, what: 'from the command line' },
     { line: 'cat order.json | themis collection put orders --dir ./data', what: 'from a file' },

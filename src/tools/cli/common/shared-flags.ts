@@ -1,4 +1,5 @@
 /** Arguments and flags that several commands share. */
+import { limits } from '../../../runtime/config/index.ts';
 import type { CliArgument } from './command.ts';
 import { textEncodings } from './encoding.ts';
 import type { Flag } from './flag.ts';
@@ -15,6 +16,19 @@ export const keyEncodingFlag: Flag = {
   default: 'utf8',
   description: 'how keys are written on the command line',
 };
+
+export function encodingFlag(description: string): Flag {
+  return { ...keyEncodingFlag, key: 'encoding', description };
+}
+
+export function ttlFlag(description: string): Flag {
+  const range = { min: 1, max: limits.ttlMsMax };
+  return { key: 'ttlMs', kind: 'number', placeholder: 'ms', ...range, description };
+}
+
+export function limitFlag(description: string, fallback: number): Flag {
+  return { key: 'limit', kind: 'number', min: 1, max: 1_000_000, default: fallback, description };
+}
 
 export const sublevelFlag: Flag = {
   key: 'sublevel',

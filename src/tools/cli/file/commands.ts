@@ -1,6 +1,7 @@
 /** The command `themis file list`, as data. */
 import type { CliCommand } from '../common/command.ts';
 import { dataCommand } from '../common/define-command.ts';
+import { limitFlag } from '../common/shared-flags.ts';
 
 const list = dataCommand('file list', async () => (await import('./run.ts')).list, {
   summary: 'list the buckets of files, or the files of one',
@@ -10,14 +11,7 @@ const list = dataCommand('file list', async () => (await import('./run.ts')).lis
   arguments: [{ name: 'bucket', description: 'the name given to openFiles', isOptional: true }],
   flags: [
     { key: 'prefix', kind: 'text', placeholder: 'text', description: 'only names that begin so' },
-    {
-      key: 'limit',
-      kind: 'number',
-      min: 1,
-      max: 1e6,
-      default: 1_000,
-      description: 'at most so many',
-    },
+    limitFlag('at most so many', 1_000),
   ],
   examples: [
     { line: 'themis file list --dir ./data', what: 'the buckets' },

@@ -2,6 +2,7 @@
 import type { CliCommand } from '../common/command.ts';
 import { dataCommand } from '../common/define-command.ts';
 import { exitCodes } from '../common/exit-codes.ts';
+import { limitFlag } from '../common/shared-flags.ts';
 import { statusChoices } from './statuses.ts';
 
 const name = { name: 'queue', description: 'the name of the queue (see themis queue list)' };
@@ -26,14 +27,7 @@ const jobs = dataCommand('queue jobs', async () => (await import('./run.ts')).jo
   arguments: [name],
   flags: [
     { key: 'status', kind: 'choice', choices: statusChoices, description: 'only these jobs' },
-    {
-      key: 'limit',
-      kind: 'number',
-      min: 1,
-      max: 1_000_000,
-      default: 100,
-      description: 'at most so many of each status',
-    },
+    limitFlag('at most so many of each status', 100),
   ],
   examples: [
     { line: 'themis queue jobs mails --dir ./data', what: 'of every status' },
