@@ -13,7 +13,9 @@ export async function run({ settings }: CliContext): Promise<Answer> {
   const flags = [dirFlag, ...nodeFlags];
   const found = flags.map((flag) => {
     const { key, defaultText = null } = flag;
-    return { key, value: masked(settings.value(key) ?? defaultText), from: settings.place(key) };
+    const given = settings.value(key) ?? defaultText;
+    const value = typeof given === 'string' ? withoutSecrets(given) : given;
+    return { key, value, from: settings.place(key) };
   });
   const rows = found.map(({ key, value, from }) => [key, String(value ?? '-'), from ?? 'default']);
   const columns = ['Setting', 'Value', 'From'];
@@ -21,9 +23,4 @@ export async function run({ settings }: CliContext): Promise<Answer> {
     value: Object.fromEntries(found.map(({ key, ...setting }) => [key, setting])),
     text: renderTable(columns, rows),
   };
-}
-
-function masked(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(masked);
-  return typeof value === 'string' ? withoutSecrets(value) : value;
 }
