@@ -30,18 +30,12 @@ export function storeFolder(context: CliContext): string {
  * become a new, empty store. `isReading` opens a folder with `readOnly`; with `mayRepair` only if
  * it would be migrated otherwise.
  */
-export async function withStore<T>(
+export async function openNamedStore(
   context: CliContext,
-  work: (store: Themis) => Promise<T>,
   { createIfMissing = false, isReading = false, mayRepair = false, restoring = false } = {},
-): Promise<T> {
-  const use = (store: Themis): Promise<T> => {
-    // Opening may have waited for seconds.
-    if (!isReading) throwIfAborted(context.signal);
-    return work(store);
-  };
+): Promise<Themis> {
   const endpoints = endpointsOf(context);
-  if (endpoints !== null) return withHandle(connected(context, endpoints, restoring), use);
+  if (endpoints !== null) return connected(context, endpoints, restoring);
   const folder = storeFolder(context);
   const { fileSystem } = context.environment;
   const kind = kindOfFolder(fileSystem, folder);
@@ -49,12 +43,23 @@ export async function withStore<T>(
   if (kind !== null && kind !== 'directory') throw noStore(folder, 'is no folder');
   const readOnly = isReading && (!mayRepair || (await wouldMigrate(fileSystem, folder)));
   const flags = { createIfMissing, readOnly, isReading };
-  const opening = openOrAttach(context, folder, flags).catch((error: unknown) => {
+  return openOrAttach(context, folder, flags).catch((error: unknown) => {
     const isInvalid = isThemisError(error, 'THEMIS_FOLDER_INVALID') && !createIfMissing;
     // The engine's message names an option that the command line does not have.
     throw isInvalid && isEmpty(fileSystem, folder) ? noStore(folder, 'is empty') : error;
   });
-  return withHandle(opening, use).finally(() => context.terminal.endSpooling());
+}
+
+export function withStore<T>(
+  context: CliContext,
+  work: (store: Themis) => Promise<T>,
+  access: Parameters<typeof openNamedStore>[1] = {},
+): Promise<T> {
+  return withHandle(openNamedStore(context, access), (store) => {
+    // Opening may have waited for seconds.
+    if (!access.isReading) throwIfAborted(context.signal);
+    return work(store);
+  }).finally(() => context.terminal.endSpooling());
 }
 
 /** Whether a command that stores something would create the store. */

@@ -2,37 +2,14 @@
 import type { Themis } from '../../../api/database/index.ts';
 import { harmless } from '../../../runtime/base/index.ts';
 import type { StoreBorrower } from '../../console/index.ts';
+import type { Terminal } from '../text/terminal.ts';
 
-/** One open of the store, shared by the uses that overlap. */
-interface StoreLoan {
-  users: number;
-  readonly store: Promise<Themis>;
-  /** Resolves when the store is closed. */
-  end(): Promise<void>;
-}
-
-/** `withOpen` opens the store, runs its argument, and closes the store. */
-export function borrowingFrom(withOpen: StoreBorrower): StoreBorrower {
-  let current: StoreLoan | null = null;
+export function borrowingFrom(open: () => Promise<Themis>, terminal: Terminal): StoreBorrower {
+  /** One open of the store, shared by the uses that overlap. */
+  let current: { users: number; readonly store: Promise<Themis> } | null = null;
   let lastClosed: Promise<unknown> = Promise.resolve();
-  const begin = (): StoreLoan => {
-    const [opened, unused] = [Promise.withResolvers<Themis>(), Promise.withResolvers<void>()];
-    const closed = lastClosed.then(() =>
-      withOpen((store) => {
-        opened.resolve(store);
-        return unused.promise;
-      }),
-    );
-    closed.catch(opened.reject);
-    lastClosed = closed.catch(harmless('the users of this loan get the error'));
-    const end = (): Promise<void> => {
-      unused.resolve();
-      return closed;
-    };
-    return { users: 0, store: opened.promise, end };
-  };
   return async (use) => {
-    current ??= begin();
+    current ??= { users: 0, store: lastClosed.then(open) };
     const loan = current;
     loan.users++;
     try {
@@ -40,7 +17,9 @@ export function borrowingFrom(withOpen: StoreBorrower): StoreBorrower {
     } finally {
       if (--loan.users === 0) {
         current = null;
-        await loan.end();
+        const closed = loan.store.then((store) => store.close()).finally(terminal.endSpooling);
+        lastClosed = closed.catch(harmless('the users of this loan get the error'));
+        await closed;
       }
     }
   };

@@ -10,7 +10,7 @@ import { drain } from '../cluster/change.ts';
 import { changeCluster, fenceNode } from '../cluster/change-requests.ts';
 import { certificatesOf } from '../common/certificates-of.ts';
 import type { CliContext } from '../common/command.ts';
-import { endpointsOf, storeFolder, withStore } from '../common/with-store.ts';
+import { endpointsOf, openNamedStore, storeFolder, withStore } from '../common/with-store.ts';
 import { borrowingFrom } from './borrowed-store.ts';
 
 type TargetUse = (target: ConsoleTarget) => Promise<void>;
@@ -27,28 +27,6 @@ export function withTarget(context: CliContext, use: TargetUse): Promise<void> {
   return endpoints === null ? withFolder(context, use) : withNodes(context, endpoints, use);
 }
 
-/** A store that is opened on demand, and again after a failure. */
-class ReopenedStore {
-  readonly #open: () => Promise<Themis>;
-  #opening: Promise<Themis> | null = null;
-
-  constructor(open: () => Promise<Themis>) {
-    this.#open = open;
-  }
-
-  get(): Promise<Themis> {
-    this.#opening ??= this.#open().catch((error: unknown) => {
-      this.#opening = null;
-      throw error;
-    });
-    return this.#opening;
-  }
-
-  async close(): Promise<void> {
-    await (await this.#opening?.catch(harmless('the callers of `get` got the error')))?.close();
-  }
-}
-
 async function withNodes(context: CliContext, endpoints: string, use: TargetUse) {
   const certificates = certificatesOf(context);
   const options = certificates === null ? { insecure: true } : { certificates };
@@ -60,7 +38,15 @@ async function withNodes(context: CliContext, endpoints: string, use: TargetUse)
   const observer = await untilAborted(context.signal, observe(startAttempts));
   // Tracks all nodes' addresses, since the given endpoints may fail later.
   let addresses = observer.given;
-  const store = new ReopenedStore(() => context.environment.connectStore(addresses, options));
+  let connecting: Promise<Themis> | undefined;
+  /** Connects on demand, and again after a failure. */
+  const connected = (): Promise<Themis> => {
+    connecting ??= context.environment.connectStore(addresses, options).catch((error: unknown) => {
+      connecting = undefined;
+      throw error;
+    });
+    return connecting;
+  };
   const security = certificates === null ? ['--insecure'] : ['--certs', certificates];
   try {
     await use({
@@ -77,11 +63,11 @@ async function withNodes(context: CliContext, endpoints: string, use: TargetUse)
         return health;
       },
       events: (limit) => observer.events({ limit }),
-      withStore: async (use) => use(await store.get()),
+      withStore: async (use) => use(await connected()),
     });
   } finally {
     await observer.close();
-    await store.close();
+    await (await connecting?.catch(harmless('the callers of `withStore` got the error')))?.close();
   }
 }
 
@@ -120,7 +106,7 @@ async function withFolder(context: CliContext, use: TargetUse): Promise<void> {
   // Fails for a folder without a store, and prints the notes of an open once.
   await withStore(context, async () => undefined, access);
   const quiet = { ...context, terminal: { ...context.terminal, note: () => undefined } };
-  const borrow = borrowingFrom((work) => withStore(quiet, work, access));
+  const borrow = borrowingFrom(() => openNamedStore(quiet, access), context.terminal);
   const location = storeFolder(context);
   await use({
     location,
