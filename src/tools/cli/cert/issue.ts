@@ -16,15 +16,9 @@ import {
   sublevelsText,
   urisOf,
 } from '../../../network/security/index.ts';
-import {
-  isThemisError,
-  messageOf,
-  must,
-  ThemisError,
-  usageError,
-} from '../../../runtime/base/index.ts';
+import { messageOf, must, ThemisError, usageError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
-import { type FileSystem, SystemError } from '../../../runtime/io/index.ts';
+import { type FileSystem, SystemError, unlessRefused } from '../../../runtime/io/index.ts';
 import { type Answer, absolute, type CliContext } from '../common/command.ts';
 import {
   certsFolder,
@@ -149,12 +143,7 @@ function checkStaysConfined(
 
 /** Undefined for a file that is missing or broken. */
 function formerCertificate(fileSystem: FileSystem, file: string): X509Certificate | undefined {
-  try {
-    return readCertificates(fileSystem, file)[0];
-  } catch (error) {
-    if (isThemisError(error, 'THEMIS_CERTIFICATE_INVALID')) return undefined;
-    throw error;
-  }
+  return unlessRefused(() => readCertificates(fileSystem, file), 'THEMIS_CERTIFICATE_INVALID')?.[0];
 }
 
 /** `4`, `1,3` or `1-9`. */

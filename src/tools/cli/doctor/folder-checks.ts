@@ -28,6 +28,7 @@ import {
   type FileSystem,
   seededRandom,
   unchangedFiles,
+  unlessRejected,
   withHandle,
 } from '../../../runtime/io/index.ts';
 import { type LoadedKernel, loadKernel } from '../../../runtime/kernel/index.ts';
@@ -101,12 +102,8 @@ async function checkFolder(
 
 /** A read-only disk allows a shared lock only. */
 async function lockToLook(folder: string, kernel: string | undefined): Promise<FolderLock> {
-  try {
-    return await acquireFolderLock(folder, kernel);
-  } catch (error) {
-    if (codeOf(error) !== 'THEMIS_IO') throw error;
-    return acquireReadLock(folder, kernel);
-  }
+  const lock = await unlessRejected(acquireFolderLock(folder, kernel), 'THEMIS_IO');
+  return lock ?? acquireReadLock(folder, kernel);
 }
 
 /** The files of an open store keep changing, so this queries its process instead. */

@@ -4,7 +4,7 @@
  * file, and is sent after the store is closed. Without room for that, writes wait for the reader.
  */
 import { harmless, MiB, ThemisError } from '../../../runtime/base/index.ts';
-import { SpoolFile, type Timing } from '../../../runtime/io/index.ts';
+import { SpoolFile, type Timing, within } from '../../../runtime/io/index.ts';
 
 const stallMs = 500;
 const spoolBytesMax = 1024 * MiB;
@@ -34,7 +34,8 @@ export class SpooledOutput {
       await this.flush();
     }
     this.#sending = this.#send(data);
-    if (!(await this.#stalls())) return;
+    const hasStalled = await within(this.#options.timers, stallMs, this.#sending, () => true);
+    if (!hasStalled) return;
     const file = await SpoolFile.create()
       .catch(() => SpoolFile.create(this.#options.folder))
       .catch(harmless('the write waits'));
@@ -55,13 +56,6 @@ export class SpooledOutput {
     } finally {
       await file.close();
     }
-  }
-
-  #stalls(): Promise<boolean> {
-    return new Promise((resolve, reject) => {
-      const timer = this.#options.timers.after(stallMs, () => resolve(true));
-      this.#sending.finally(() => timer.cancel()).then(() => resolve(false), reject);
-    });
   }
 }
 
