@@ -21,13 +21,8 @@ function withoutPadding(base64: string): string {
   return base64.replace(/=+$/, '');
 }
 
-export interface EncodedBytes {
-  readonly text: string;
-  readonly encoding: TextEncoding;
-}
-
 /** Bytes for JSON: in the encoding asked for, but base64 when they are not valid UTF-8. */
-export function encodeBytes(bytes: Uint8Array, encoding: TextEncoding): EncodedBytes {
+export function encodeBytes(bytes: Uint8Array, encoding: TextEncoding) {
   const used = encoding === 'utf8' && !isUtf8(bytes) ? 'base64' : encoding;
   return { text: bufferOf(bytes).toString(used), encoding: used };
 }

@@ -1,12 +1,6 @@
 /** Latencies of many operations in constant memory: an HDR histogram with three digits. */
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 
-export interface LatencySummary {
-  readonly count: number;
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-}
-
 const nsPerMs = 1e6;
 
 export class LatencyRecorder {
@@ -17,7 +11,7 @@ export class LatencyRecorder {
   }
 
   /** All zero when nothing was recorded. */
-  summary(): LatencySummary {
+  summary() {
     const { count } = this.#histogram;
     const at = (percentile: number): number =>
       count === 0 ? 0 : this.#histogram.percentile(percentile) / nsPerMs;
