@@ -1,5 +1,6 @@
 /** The data that the console's server and its page exchange. Types only: the page imports it. */
 
+import type { listCollections } from '../../modules/collection/index.ts';
 import type { FileInfo } from '../../modules/files/index.ts';
 import type { JobInfo, QueueStats } from '../../modules/queue/index.ts';
 import type { LeaseStatus } from '../../protocols/leases/index.ts';
@@ -83,18 +84,7 @@ export interface Contents {
   readonly sublevels: CutList<SublevelRow>;
 }
 
-export interface CollectionRow {
-  readonly name: string;
-  readonly key: readonly string[];
-  readonly indexes: readonly {
-    readonly name: string;
-    readonly fields: readonly string[];
-    readonly unique?: boolean | undefined;
-    readonly state: string;
-  }[];
-  /** Migrations, builds and drops, in words. */
-  readonly unfinished: readonly string[];
-}
+export type CollectionRow = Awaited<ReturnType<typeof listCollections>>['collections'][number];
 
 export interface RecordRow {
   /** As `themis collection get` takes it: `["ada",7]`. */
