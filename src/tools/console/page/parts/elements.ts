@@ -136,11 +136,8 @@ export function field(label: string, control: VNode): VNode {
 export function form(submit: (values: Record<string, string>) => void, ...body: Markup[]): VNode {
   const onSubmit = (event: Event): void => {
     event.preventDefault();
-    const values: Record<string, string> = {};
-    new FormData(event.target as HTMLFormElement).forEach((value, name) => {
-      values[name] = String(value);
-    });
-    submit(values);
+    const fields = new FormData(event.target as HTMLFormElement);
+    submit(Object.fromEntries(fields) as Record<string, string>);
   };
   return el('form.fields', { onSubmit }, ...body);
 }
