@@ -1,17 +1,8 @@
 /** ShardingService: reads and writes of any gRPC client, and sessions of our own. */
 import type { FramePort } from '../../../runtime/io/index.ts';
 import {
-  type BatchRequest,
-  type DeleteRequest,
-  type GetRequest,
-  type GetResponse,
-  type IncrementRequest,
-  type IncrementResponse,
-  type PutRequest,
   type ScanRequest,
   type ScanResponse,
-  type ShardingServiceCommitRequest,
-  type ShardingServiceCommitResponse,
   ShardingServiceDefinition,
   type StatusResponse,
   type WatchRequest,
@@ -19,17 +10,11 @@ import {
 } from '../generated/themis/v1/sharding.ts';
 import { feed, list, type Method, port, unary } from '../server/method.ts';
 import type { ServerCall } from '../server/server-call.ts';
+import type { HandlersOf } from './unary-services.ts';
 
-export interface ShardingHandlers {
-  put(request: PutRequest, call: ServerCall): Promise<void>;
-  get(request: GetRequest, call: ServerCall): Promise<GetResponse>;
-  delete(request: DeleteRequest, call: ServerCall): Promise<void>;
-  increment(request: IncrementRequest, call: ServerCall): Promise<IncrementResponse>;
-  batch(request: BatchRequest, call: ServerCall): Promise<void>;
-  commit(
-    request: ShardingServiceCommitRequest,
-    call: ServerCall,
-  ): Promise<ShardingServiceCommitResponse>;
+type UnaryName = 'put' | 'get' | 'delete' | 'increment' | 'batch' | 'commit';
+
+export interface ShardingHandlers extends HandlersOf<Pick<typeof methods, UnaryName>> {
   scan(request: ScanRequest, call: ServerCall): AsyncIterable<ScanResponse>;
   watch(request: WatchRequest, call: ServerCall): AsyncIterable<WatchResponse>;
   status(call: ServerCall): StatusResponse;

@@ -12,7 +12,7 @@ import type { ServerCall } from '../server/server-call.ts';
 /** A handler need not build an answer that has no fields. */
 type UnaryAnswer<Response> = keyof Response extends never ? Promise<void> : Promise<Response>;
 
-type HandlersOf<Methods> = {
+export type HandlersOf<Methods> = {
   readonly [Name in keyof Methods]: Methods[Name] extends ServedMethodDefinition<
     infer Request,
     infer Response
