@@ -9,7 +9,7 @@ import type { FramePort } from '../../../runtime/io/index.ts';
 import type { ClientTls } from '../credentials.ts';
 import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.ts';
 import { timeoutText } from '../server/grpc-timeout.ts';
-import type { ServiceDefinition } from '../server/method.ts';
+import type { ServedMethodDefinition, ServiceDefinition } from '../server/method.ts';
 import { relayedHeader, startHeader } from '../server-stream.ts';
 import { ClientCall, unreadable } from './client-call.ts';
 import type { ClientConnection } from './client-connection.ts';
@@ -32,12 +32,6 @@ export interface CallOptions {
   /** Cancels the call. */
   readonly signal?: AbortSignal | undefined;
   readonly traceparent?: string | undefined;
-}
-
-interface MethodDefinition<Request, Response> {
-  readonly name: string;
-  readonly requestType: { encode(message: Request): { finish(): Uint8Array } };
-  readonly responseType: { decode(bytes: Uint8Array): Response };
 }
 
 /** Connections that were made with the same certificates, since the channel was last closed. */
@@ -81,7 +75,7 @@ export class RpcChannel {
   /** One request, one answer. */
   async call<Request, Response>(
     service: ServiceDefinition,
-    method: MethodDefinition<Request, Response>,
+    method: ServedMethodDefinition<Request, Response>,
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
@@ -98,7 +92,7 @@ export class RpcChannel {
   /** One request, any number of answers; leaving the loop cancels the call. */
   async *list<Request, Response>(
     service: ServiceDefinition,
-    method: MethodDefinition<Request, Response>,
+    method: ServedMethodDefinition<Request, Response>,
     request: Request,
     options: CallOptions,
   ): AsyncGenerator<Response> {
@@ -147,7 +141,7 @@ export class RpcChannel {
 
   #ask<Request>(
     service: ServiceDefinition,
-    { name, requestType }: Pick<MethodDefinition<Request, unknown>, 'name' | 'requestType'>,
+    { name, requestType }: ServedMethodDefinition<Request, unknown>,
     request: Request,
     options: CallOptions,
   ): AsyncGenerator<Uint8Array> {
@@ -263,7 +257,7 @@ async function* answersOf(
 }
 
 function decoded<Response>(
-  { responseType }: Pick<MethodDefinition<never, Response>, 'responseType'>,
+  { responseType }: ServedMethodDefinition<unknown, Response>,
   answer: Uint8Array,
 ): Response {
   try {
