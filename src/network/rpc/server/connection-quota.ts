@@ -7,12 +7,13 @@
  * - Clients cannot use the capacity reserved for operators, nor operators that for nodes.
  * - An admitted connection is never evicted.
  */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
 import {
   type ByteSocket,
   type ConnectionBounds,
   SilentSockets,
+  unlessRefused,
 } from '../../../runtime/io/index.ts';
 import type { ClientShare } from '../../resilience/index.ts';
 import { isAdministrative } from '../../security/index.ts';
@@ -43,7 +44,9 @@ export class ConnectionQuota {
     if (standing !== 'node') {
       const { rpcClients, rpcOperators } = this.#bounds;
       // The share comes first, so that health names the client with most connections.
-      const release = standing === 'operator' ? () => undefined : takeConnection(share);
+      const take = () => share.take('connections').release;
+      const release =
+        standing === 'operator' ? () => undefined : unlessRefused(take, 'THEMIS_UNAVAILABLE');
       const most = standing === 'operator' ? rpcOperators : rpcClients;
       if (release === null || this.#taken.size >= most) {
         release?.();
@@ -58,16 +61,6 @@ export class ConnectionQuota {
     }
     this.#unplaced.heard(socket);
     return null;
-  }
-}
-
-/** Returns the function that releases the connection; null if the client has too many. */
-function takeConnection(share: ClientShare): (() => void) | null {
-  try {
-    return share.take('connections').release;
-  } catch (error) {
-    if (isThemisError(error, 'THEMIS_UNAVAILABLE')) return null;
-    throw error;
   }
 }
 
