@@ -77,17 +77,30 @@ export const trailingFlag: Codec<boolean> = {
   read: (body) => body.left > 0 && flag.read(body),
 };
 
-/**
- * A last argument: the answer may have empty values. Feature levels 0 and 1 ignore it and send the
- * values, which is correct too, so a caller needs no fallback.
- */
+/** A last argument: the answer may have empty values. */
 export const keysOnly: Codec<boolean | undefined> = {
   write: (body, isSet) => trailingFlag.write(body, isSet === true),
   read: (body) => trailingFlag.read(body) || undefined,
 };
 
+/** Throws THEMIS_MESSAGE_INVALID with `message` when it reads a value that is not valid. */
+export function checked<T>(
+  { write, read }: Codec<T>,
+  isValid: (value: T) => boolean,
+  message: string,
+): Codec<T> {
+  return {
+    write,
+    read: (body) => {
+      const value = read(body);
+      if (isValid(value)) return value;
+      throw malformed(message);
+    },
+  };
+}
+
 /** One byte: the index of the name. */
-function oneOf<const Name>(names: readonly Name[], unknownMessage: string): Codec<Name> {
+export function oneOf<const Name>(names: readonly Name[], unknownMessage: string): Codec<Name> {
   return {
     write: (body, name) => body.u8(names.indexOf(name)),
     read: (body) => {
@@ -480,14 +493,7 @@ export const fragmentName = fields(fragmentFields);
 export const expectedFragment = fields({ ...fragmentFields, digest: varint });
 
 /** The length of a sealed fragment. */
-export const fragmentBytes: typeof varint = {
-  write: varint.write,
-  read: (body) => {
-    const length = body.varint();
-    if (length === 0) throw malformed('A fragment has no bytes.');
-    return length;
-  },
-};
+export const fragmentBytes = checked(varint, (length) => length > 0, 'A fragment has no bytes.');
 
 const blobExtents = listOf(fields({ blob: varint, stripes: varint, width: varint }));
 

@@ -17,13 +17,8 @@ import type {
   LeaderOutcome,
   ShardCommand,
 } from '../../../store/contract/index.ts';
-import {
-  type CommandOutcome,
-  type RefusedCommand,
-  type Step,
-  stepRefusals,
-} from '../../../store/writes/index.ts';
-import { expiry } from './codecs.ts';
+import { type CommandOutcome, type Step, stepRefusals } from '../../../store/writes/index.ts';
+import { expiry, oneOf } from './codecs.ts';
 import { transactionName } from './commit-codecs.ts';
 
 /** A flag for the minus sign, and the absolute value. */
@@ -91,14 +86,7 @@ const step: Codec<Step> = {
   },
 };
 
-const reason: Codec<RefusedCommand['reason']> = {
-  write: (body, value) => body.u8(stepRefusals.indexOf(value)),
-  read: (body) => {
-    const value = stepRefusals[body.u8()];
-    if (value === undefined) throw malformed('A command was refused for an unknown reason.');
-    return value;
-  },
-};
+const reason = oneOf(stepRefusals, 'A command was refused for an unknown reason.');
 
 const sums: Codec<readonly number[]> = listOf(integer);
 const outcomeKinds = {

@@ -43,17 +43,14 @@ import type {
   TransactionCommit,
 } from '../../../store/contract/index.ts';
 import { type AnswerCodec, answerOf, orDone, readError, writeError } from '../../frames/index.ts';
-import { expiry, operations, trailing, trailingFlag } from './codecs.ts';
+import { checked, expiry, operations, trailing, trailingFlag } from './codecs.ts';
 
 /** Checked, because it becomes part of a key. */
-export const transactionName: Codec<string> = {
-  write: text.write,
-  read: (body) => {
-    const name = body.text();
-    if (/^[\w-]{0,64}$/.test(name)) return name;
-    throw malformed('The name of the transaction is malformed.');
-  },
-};
+export const transactionName = checked(
+  text,
+  (name) => /^[\w-]{0,64}$/.test(name),
+  'The name of the transaction is malformed.',
+);
 
 /** A protocol's index is its number on the wire. */
 const protocols: readonly ProtocolName[] = ['two-phase', 'percolator', 'three-phase'];

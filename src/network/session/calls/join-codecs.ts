@@ -1,5 +1,4 @@
 /** Queries with a join, and their answers, as bytes. */
-import { malformed } from '../../../runtime/base/index.ts';
 import {
   bytes,
   type Codec,
@@ -18,20 +17,13 @@ import type {
 } from '../../../storage/state/index.ts';
 import type { JoinedRanges, JoinRangesRequest } from '../../../store/contract/index.ts';
 import { answerOf } from '../../frames/index.ts';
-import { leadersFields, rangesRequest, trailing } from './codecs.ts';
+import { checked, leadersFields, rangesRequest, trailing } from './codecs.ts';
 
 /** Room for an answer of a usual page, in bytes. */
 const answerBytes = 4_000;
 
 function upTo(most: number): Codec<number> {
-  return {
-    write: varint.write,
-    read: (body) => {
-      const number = body.varint();
-      if (number > most) throw malformed(`A number of a query is above ${most}.`);
-      return number;
-    },
-  };
+  return checked(varint, (number) => number <= most, `A number of a query is above ${most}.`);
 }
 
 const offset = upTo(limits.keyBytesMax);

@@ -1,21 +1,14 @@
 /** Arguments in JSON whose handlers rely on their shape. */
 import type { PartsWanted } from '../../../protocols/transaction/index.ts';
-import { malformed } from '../../../runtime/base/index.ts';
 import { type Codec, isCount, json } from '../../../runtime/codec/index.ts';
 import type { ComparisonRequest } from '../../../store/contract/index.ts';
+import { checked } from './codecs.ts';
 
 type SentFields = Readonly<Record<string, unknown>>;
 
 /** Unknown fields pass, because a newer release may add some. */
 function checkedJson<T>(what: string, isValid: (sent: SentFields) => boolean): Codec<T> {
-  return {
-    write: json<T>().write,
-    read: (body) => {
-      const sent = body.json();
-      if (isValid(Object(sent))) return sent as T;
-      throw malformed(`${what} is malformed.`);
-    },
-  };
+  return checked(json<T>(), (sent) => isValid(Object(sent)), `${what} is malformed.`);
 }
 
 export const partsWanted = checkedJson<PartsWanted>('The request for transactions', (sent) => {
