@@ -6,30 +6,9 @@ import type { PublicStore } from '../../../store/contract/index.ts';
 import type { WriteOperation } from '../../../store/writes/index.ts';
 
 /** The members of a store that calls with keys reach. */
-export type ServedStore = Pick<
-  PublicStore,
-  | 'get'
-  | 'getMany'
-  | 'getStream'
-  | 'has'
-  | 'hasMany'
-  | 'stat'
-  | 'iterate'
-  | 'query'
-  | 'put'
-  | 'putStream'
-  | 'delete'
-  | 'write'
-  | 'clear'
-  | 'acquireSnapshot'
-  | 'releaseSnapshot'
-  | 'changes'
-  | 'watches'
-  | 'space'
-  | 'blobs'
->;
+export type ServedStore = Pick<PublicStore, keyof ReturnType<typeof countedStore>>;
 
-export function countedStore(store: PublicStore): ServedStore {
+export function countedStore(store: PublicStore) {
   const { calls, space, blobs } = store;
   const timed = <T>(kind: KindNumber, call: () => Promise<T>, keys?: readonly Uint8Array[]) => {
     return calls.end(kind, calls.begin(kind), call(), keys);
@@ -73,5 +52,5 @@ export function countedStore(store: PublicStore): ServedStore {
     watches: store.watches,
     space,
     blobs,
-  };
+  } satisfies Partial<PublicStore>;
 }
