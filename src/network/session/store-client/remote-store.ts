@@ -277,9 +277,7 @@ export class RemoteStore implements PublicStore {
   }
 
   async whole(reference: BlobReference): Promise<Buffer> {
-    const chunks: Buffer[] = [];
-    for await (const chunk of this.#readBlob(reference)) chunks.push(chunk);
-    return Buffer.concat(chunks);
+    return Buffer.concat(await Array.fromAsync(this.#readBlob(reference)));
   }
 
   iterate(range: KeyRange, snapshot?: number): StoreCursor {
