@@ -158,14 +158,10 @@ export function checkRange(
   length: number,
   position: number,
 ): void {
-  const whole =
-    Number.isSafeInteger(bufferOffset) &&
-    Number.isSafeInteger(length) &&
-    Number.isSafeInteger(position);
+  const whole = Number.isSafeInteger(bufferOffset) && Number.isSafeInteger(length);
   const inside = bufferOffset >= 0 && length >= 0 && bufferOffset + length <= buffer.length;
-  if (!whole || !inside || position < 0) {
-    throw new SystemError('EINVAL', syscall, path);
-  }
+  if (!whole || !inside) throw new SystemError('EINVAL', syscall, path);
+  checkPosition(syscall, path, position);
 }
 
 /** Throws EINVAL unless the position is a valid offset, or length, of a file. */
