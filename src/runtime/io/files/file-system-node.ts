@@ -50,7 +50,8 @@ export function nodeFileSystem(
   writeFiles?: WriteFilesCall,
 ): FileSystem {
   const files: FileSystem = {
-    open: (path, options) => open(path, options, allocate),
+    open: (path, options) =>
+      new NodeFileHandle(fs.openSync(path, openFlags(path, options), fileMode), path, allocate),
     list: (path) => fs.readdirSync(path).sort(),
     stat,
     inode,
@@ -65,10 +66,6 @@ export function nodeFileSystem(
     writeTogether: writeFiles && ((writes) => NodeFileHandle.writeTogether(writes, writeFiles)),
   };
   return isWindows ? windowsFiles(files, makeSparse) : files;
-}
-
-function open(path: string, options: OpenOptions, allocate: AllocateCall): FileHandle {
-  return new NodeFileHandle(fs.openSync(path, openFlags(path, options), fileMode), path, allocate);
 }
 
 function openFlags(path: string, { access, create, sync = 'none' }: OpenOptions): number {

@@ -33,30 +33,26 @@ export async function giveToOwner(folder: string): Promise<void> {
   });
 }
 
-/** Gives one file or folder of root away. */
-export function giveEntry(path: string, owner: FileOwner): Promise<void> {
-  return give(path, owner, async () => undefined);
-}
-
 async function giveEntries(folder: FileHandle, path: string, owner: FileOwner): Promise<void> {
   // Unlike its path, an open folder cannot be replaced by a link meanwhile.
   const pinned = process.platform === 'linux' ? `/proc/self/fd/${folder.fd}` : path;
   for (const entry of await readdir(pinned, { withFileTypes: true })) {
     if (isIgnoredName(entry.name) || !(entry.isFile() || entry.isDirectory())) continue;
     const child = `${pinned}/${entry.name}`;
-    await give(child, owner, (handle) => giveEntries(handle, child, owner));
+    await giveEntry(child, owner, (handle) => giveEntries(handle, child, owner));
   }
 }
 
-async function give(
+/** Gives one file or folder of root away. For a folder, `inFolder` runs first. */
+export async function giveEntry(
   path: string,
   { uid, gid }: FileOwner,
-  inFolder: (handle: FileHandle) => Promise<void>,
+  inFolder?: (handle: FileHandle) => Promise<void>,
 ): Promise<void> {
   const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
   const given = withHandle(open(path, flags), async (handle) => {
     const found = await handle.stat();
-    if (found.isDirectory()) await inFolder(handle);
+    if (found.isDirectory()) await inFolder?.(handle);
     if (found.uid === 0) await handle.chown(uid, gid);
   });
   // A running store removes files. NFS and containers may deny root the change.

@@ -5,8 +5,6 @@ import { limits } from '../../config/index.ts';
 import type { Defer } from './frame-port-memory.ts';
 import type { Network, Transport } from './transport.ts';
 
-/** Runs a task in a later tick. */
-
 export class MemoryNetwork implements Network {
   readonly #defer: Defer;
   readonly #nodes: Transports = new Map();
