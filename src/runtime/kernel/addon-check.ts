@@ -17,7 +17,7 @@ setEnvironmentData(code, checked);
  * has chosen to run without the addon. Throws as `findStoreAddon`.
  */
 export function checkAddon(force: string | undefined): void {
-  if (force !== undefined && needsNoAddon(force)) return;
+  if (needsNoAddon(force)) return;
   const { addon, obstacles } = findStoreAddon();
   if (Atomics.exchange(checked, 0, 1) === 1) return;
   // A forced tier of a missing addon fails the open, and that error has the advice.

@@ -7,12 +7,12 @@ import { needsNoAddon } from './load.ts';
 
 /** Null without an addon, or if `force` names a kernel that must not load it. */
 function addonFor(force: string | undefined): Addon | null {
-  return force !== undefined && needsNoAddon(force) ? null : findAddon(undefined).addon;
+  return needsNoAddon(force) ? null : findAddon(undefined).addon;
 }
 
 /** Null without them. Throws THEMIS_KERNEL_UNAVAILABLE for an addon that does not load. */
 export function loadLevelCalls(force: string | undefined): LevelCalls | null {
-  if (force !== undefined && needsNoAddon(force)) return null;
+  if (needsNoAddon(force)) return null;
   return findStoreAddon().addon?.level ?? null;
 }
 

@@ -39,7 +39,7 @@ function testedOnce(addon: Addon): Candidates<Kernel> {
 }
 
 /** A user may force a TypeScript tier because loading the addon crashes, so do not load it. */
-export function needsNoAddon(force: string): boolean {
+export function needsNoAddon(force: string | undefined): boolean {
   return force === portableKernel.name || force === naiveKernel.name;
 }
 
@@ -48,14 +48,12 @@ export function needsNoAddon(force: string): boolean {
  * or the addon at the given path cannot run here, or when an addon fails in an unknown way.
  */
 export function loadKernel({ addonPath, force }: LoadOptions = {}): LoadedKernel {
-  const own = [portableKernel, naiveKernel];
-  if (force !== undefined && needsNoAddon(force)) {
-    return select('kernel', { kernels: own, obstacles: [] }, force);
-  }
-  const { addon, obstacles } = findAddon(addonPath);
+  const { addon, obstacles } = needsNoAddon(force)
+    ? { addon: null, obstacles: [] }
+    : findAddon(addonPath);
   const found = addon === null ? null : testedOnce(addon);
   const candidates = {
-    kernels: [...(found?.kernels ?? []), ...own],
+    kernels: [...(found?.kernels ?? []), portableKernel, naiveKernel],
     obstacles: [...obstacles, ...(found?.obstacles ?? [])],
   };
   return select('kernel', candidates, force);
