@@ -39,17 +39,11 @@ export function trafficReport({ answers, silent }: Measurements): TrafficReport 
   const clients = answers.flatMap(({ node, calls }) => {
     return calls?.clients.map(([name, rates]) => [name || `node ${node}`, rates] as const) ?? [];
   });
-  const isEarlier = sampled.length < answers.length;
   return {
     nodes: answers.map(({ node, sums }) => nodeUsage(node, Tally.of(sums[0] ?? []))),
     slowCalls: slow.sort((a, b) => b.atMs - a.atMs).slice(0, limits.slowCallsMax),
     keys: busiestOf(sampled.flatMap(({ keys }) => keys)).map(([key, one]) => ({ key, ...one })),
     clients: busiestOf(clients).map(([client, rates]) => ({ client, ...rates })),
-    warnings: [
-      ...silent.map(({ node, message }) => `Node ${node}: ${message}`),
-      ...(isEarlier
-        ? ['The process that has the store runs a release that samples no calls.']
-        : []),
-    ],
+    warnings: silent.map(({ node, message }) => `Node ${node}: ${message}`),
   };
 }
