@@ -46,8 +46,11 @@ const faults: Record<string, (cluster: DirectedCluster) => void> = {
   },
 };
 
-/** Kills the client `afterMs` into its clear. Returns whether the nodes have deleted keys for it. */
-function interrupt(cluster: DirectedCluster, afterMs: number, fault: string): boolean {
+/** How the next kill moves, by the point at which the last has met its clear. */
+const stepsMs = { before: 5, amid: 1, after: -2 };
+
+/** Kills the client `afterMs` into its clear. `amid`: the nodes have deleted keys for it. */
+function interrupt(cluster: DirectedCluster, afterMs: number, fault: string): keyof typeof stepsMs {
   const first = reconnect(cluster);
   for (let at = 0; at < keys.length; at += 20) {
     cluster.wait(first.batch(keys.slice(at, at + 20).map(put)));
@@ -66,7 +69,8 @@ function interrupt(cluster: DirectedCluster, afterMs: number, fault: string): bo
   const isCleared = isAnswered || left.length < keys.length;
   const short = (all: readonly string[]) => all.map((key) => key.slice(0, 3));
   assert.deepEqual(short(left), short(isCleared ? later : keys), `after ${afterMs} ms`);
-  return isCleared && !isAnswered;
+  if (isAnswered) return 'after';
+  return isCleared ? 'amid' : 'before';
 }
 
 for (const fault of Object.keys(faults)) {
@@ -74,9 +78,11 @@ for (const fault of Object.keys(faults)) {
     test(`a clear of ${shards} shards is whole after the death of its client and ${fault}`, () => {
       const script = (cluster: DirectedCluster): void => {
         let finished = 0;
-        for (let afterMs = 10; finished < 2; afterMs += 5) {
-          assert.ok(afterMs < 100, 'the client dies amid its clear');
-          if (interrupt(cluster, afterMs, fault)) finished++;
+        for (let [tries, afterMs] = [0, 10]; finished < 2; tries++) {
+          assert.ok(tries < 18, 'the client dies amid its clear');
+          const point = interrupt(cluster, afterMs, fault);
+          if (point === 'amid') finished++;
+          afterMs += stepsMs[point];
         }
       };
       return DirectedCluster.with(shards, script, {}, { layout: { shards } });
