@@ -271,8 +271,11 @@ test('the backup of a backup goes on after a rewrite, and after a restore', asyn
     await copy.backup(offsite).finally(() => copy.close());
   }
   const heir = await restored(nightly);
+  await assertRefused(heir, offsite);
+  await db.close();
+  rmSync(db.location, { recursive: true });
   await heir.backup(offsite);
-  await Promise.all([db.close(), heir.close()]);
+  await heir.close();
 });
 
 test('an older copy of a store or a node spares a backup that has one more write', async () => {
