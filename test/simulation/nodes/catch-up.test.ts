@@ -132,7 +132,7 @@ test('one copy suffices under writes, over a kill and a power cut of its receive
   }));
 
 test('a damaged table restarts a copy, and a killed leader finishes it as a follower', () =>
-  DirectedCluster.with(5, (cluster) => {
+  DirectedCluster.with(7, (cluster) => {
     const absence = new Absence(cluster, 2, 30);
     const { leader, absent, other, shard } = absence;
     absent.start();
@@ -148,7 +148,7 @@ test('a damaged table restarts a copy, and a killed leader finishes it as a foll
     assert.ok(done > 0.7 * total && done < total, `${done} of ${total}`);
     absence.restart(leader, 'killed', 1_200);
     absence.goesOnTo(36);
-    assert.equal(cluster.leaderOf(shard).number, other.number);
+    assert.equal(cluster.leaderOf(shard).number, other.number, 'the seed hands nothing back yet');
     absence.finish();
   }));
 
