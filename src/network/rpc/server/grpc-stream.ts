@@ -34,6 +34,7 @@ export class GrpcStream implements ServerStream {
   #isInLoop = false;
   #isAwaited = false;
   #waitingBytes = 0;
+  #lastBytes = 0;
   #waitingBytesMax = limits.rpcListWaitingBytesMax;
   /** One function for each chunk since the last whole message. */
   readonly #freePartial: (() => void)[] = [];
@@ -82,6 +83,7 @@ export class GrpcStream implements ServerStream {
     const message = this.carriesFrames ? encodeBytesMessage([sent]) : sent;
     const bytes = headBytes + message.length;
     this.#waitingBytes += bytes;
+    this.#lastBytes = bytes;
     this.#call.sendMessage(message, () => {
       this.#waitingBytes -= bytes;
       if (memory !== undefined && this.#reserved.delete(memory)) memory.release();
@@ -137,8 +139,10 @@ export class GrpcStream implements ServerStream {
     this.#releaseAnswers();
     // A status would queue behind the unread answers. gRPC reads this code as RESOURCE_EXHAUSTED.
     const reset = (): void => this.#stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    // A handler that waits to go on still has its last answer, and the encoding of it.
+    const heldBytes = this.#hasEnded ? 0 : 2 * this.#lastBytes;
     try {
-      this.#unread = this.peer.share.take('unreadAnswers', this.#waitingBytes);
+      this.#unread = this.peer.share.take('unreadAnswers', this.#waitingBytes + heldBytes);
       this.#unread.revoke = reset;
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_OVERLOADED')) throw error;
