@@ -1,5 +1,6 @@
 /** Data comes back as it went in: docs/learn/KEYS.md, "Records" and "Temporal". */
 import { deepStrictEqual } from 'node:assert';
+import { Blob, File } from 'node:buffer';
 import { createSecretKey } from 'node:crypto';
 import { inspect } from 'node:util';
 import { runInNewContext } from 'node:vm';
