@@ -88,10 +88,15 @@ async function keysIn(store: PublicStore, scanned: KeyRange): Promise<string[]> 
 /** Calls `cut` with the machine as a power cut leaves it, after writes to a log. */
 function cutting(machine: Machine, share: number, cut: (after: Machine) => void): FileSystem {
   const random = seededRandom(seed + machine.opens).stream('cuts');
+  // The cuts are evenly spaced, so that none of the clear's phases can be missed by chance.
+  let due = random.float();
   return new FaultyFileSystem(machine.files, {
     onCall: ({ path, write }, phase) => {
       const isStep = phase === 'after' && write !== undefined && path.endsWith('.wal');
-      if (isStep && random.chance(share)) cut(powerCut(machine, { random }));
+      if (isStep) due += share;
+      if (due < 1) return;
+      due--;
+      cut(powerCut(machine, { random }));
     },
   });
 }

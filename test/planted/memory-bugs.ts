@@ -12,6 +12,7 @@ export const memoryBugs: readonly PlantedBug[] = [
     find: 'unpooled(views)',
     replace: 'Buffer.concat(views)',
     test: 'test/promises/memory.test.ts',
+    filter: 'a commit beside a watch keeps no block',
     expects: 'a commit beside a watch keeps no block of other bytes',
   },
   {
