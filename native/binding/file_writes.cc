@@ -25,7 +25,6 @@ void add_file_writes(Napi::Env, Napi::Object) {}
 
 #include <cerrno>
 #include <climits>
-#include <condition_variable>
 #include <mutex>
 #include <vector>
 
@@ -37,9 +36,22 @@ namespace {
 
 constexpr uint64_t kPositionMax = (uint64_t{1} << 53) - 1;
 
+// std::condition_variable lies in the C++ library, against which a prebuild does not link.
+struct Condition {
+  pthread_cond_t handle = PTHREAD_COND_INITIALIZER;
+
+  ~Condition() { pthread_cond_destroy(&handle); }
+  void notify_one() { pthread_cond_signal(&handle); }
+
+  template <typename Predicate>
+  void wait(std::unique_lock<std::mutex>& lock, Predicate holds) {
+    while (!holds()) pthread_cond_wait(&handle, lock.mutex()->native_handle());
+  }
+};
+
 struct Call {
   size_t unfinished = 0;  // writes that helpers have yet to finish
-  std::condition_variable finished;
+  Condition finished;
 };
 
 struct Write {
@@ -59,7 +71,7 @@ struct Write {
 // Invariant: each waiting write has a helper that is idle or starting.
 struct Helpers {
   std::mutex mutex;  // also guards every Call
-  std::condition_variable has_work;
+  Condition has_work;
   std::vector<Write*> waiting;
   size_t spare = 0;  // idle helpers that no waiting write counts on
 };
